@@ -57,8 +57,12 @@ export function redactor(secrets: readonly string[]): (text: string) => string {
 /** Masks every secret in all strings of the data. Call it before rendering, because escaped text can hide a secret. */
 export function redactData<T>(data: T, secrets: readonly string[]): T;
 export function redactData(data: unknown, secrets: readonly string[]): unknown {
-  if (typeof data === 'string') return redact(data, secrets);
-  if (Array.isArray(data)) return data.map(item => redactData(item, secrets));
-  if (typeof data !== 'object' || data === null) return data;
-  return Object.fromEntries(Object.entries(data).map(([key, value]) => [key, redactData(value, secrets)]));
+  const masked = redactor(secrets);
+  const walk = (value: unknown): unknown => {
+    if (typeof value === 'string') return masked(value);
+    if (Array.isArray(value)) return value.map(walk);
+    if (typeof value !== 'object' || value === null) return value;
+    return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, walk(item)]));
+  };
+  return walk(data);
 }
