@@ -1,9 +1,9 @@
 import { readConfValue } from '../rules/conf-values.ts';
 import { bareHostKey } from '../rules/host-key.ts';
 import schema from '../schema/keys.json' with { type: 'json' };
-import { resolve, type SchemaNode, typesOf } from '../schema/keys.ts';
+import { isConfReader, resolve, type SchemaNode, schemaOfKey, typesOf } from '../schema/keys.ts';
 import type { Edit } from '../source/edit.ts';
-import type { Entry, MapNode, Node, ScalarNode } from '../source/node.ts';
+import { type Node, type ScalarNode, withItems, withValues } from '../source/node.ts';
 import type { Span } from '../source/span.ts';
 import { type Clean, cleanValue, mayBeEmpty } from './clean-value.ts';
 import { readKind } from './kinds.ts';
@@ -61,15 +61,13 @@ class Taking {
 
   private read(node: Node, described: SchemaNode): Node {
     const { properties, 'x-kind': kind = '' } = described;
-    if (node.kind === 'list') {
-      const items = node.items.map(item => this.visit(item, described.items ?? {}));
-      return items.every((item, index) => item === node.items[index]) ? node : { ...node, items };
-    }
+    if (node.kind === 'list') return withItems(node, item => this.visit(item, described.items ?? {}));
     if (node.kind === 'map') {
-      if (properties === undefined) return this.entries(node, (value, name) => this.line(value, name, kind));
-      return this.entries(node, (value, name) =>
-        Object.hasOwn(properties, name) ? this.visit(value, properties[name] ?? {}) : value,
-      );
+      if (properties === undefined) return withValues(node, (value, name) => this.line(value, name, kind));
+      return withValues(node, (value, name) => {
+        const inner = schemaOfKey(described, name);
+        return inner === undefined ? value : this.visit(value, inner);
+      });
     }
     if (node.value === null && mayBeEmpty(described)) return nodeOf({}, node.at);
     if (kind === 'options') return unfolded(node);
@@ -79,14 +77,6 @@ class Taking {
       return { ...node, value: node.source };
     const clean = cleanValue(node, described);
     return clean === undefined ? node : this.take(node, clean);
-  }
-
-  private entries(map: MapNode, read: (value: Node, name: string) => Node): Node {
-    const changed = [...map.entries].flatMap(([name, entry]): [string, Entry][] => {
-      const value = read(entry.value, name);
-      return value === entry.value ? [] : [[name, { ...entry, value }]];
-    });
-    return changed.length === 0 ? map : { ...map, entries: new Map([...map.entries, ...changed]) };
   }
 
   /** Reads a value below a key of the user's own, such as a line of `fe_conf`. */
@@ -99,14 +89,13 @@ class Taking {
     const whole = typeof bare.value === 'string' ? bare.value.trim() : bare.source;
     // No property of a bucket ends like an entry of a list.
     const text = kind === 'volume' ? whole.replace(/[,;]+$/, '') : whole;
-    const clean: Clean | undefined =
-      kind === 'fe_conf' || kind === 'be_conf' || kind === 'volume'
-        ? scalarOf(readConfValue(name, text, kind).clean)
-        : kind === 'variables'
-          ? readKind('variable', text, () => true)
-          : kind === 'addresses'
-            ? readKind('address', text, () => true)
-            : undefined;
+    const clean: Clean | undefined = isConfReader(kind)
+      ? scalarOf(readConfValue(name, text, kind).clean)
+      : kind === 'variables'
+        ? readKind('variable', text, () => true)
+        : kind === 'addresses'
+          ? readKind('address', text, () => true)
+          : undefined;
     const isSame = clean === undefined || clean === text;
     return isSame && (text === bare.value || typeof bare.value !== 'string') ? bare : this.take(bare, clean ?? text);
   }

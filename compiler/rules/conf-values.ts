@@ -2,6 +2,7 @@ import type { Finding } from '../diagnostics/finding.ts';
 import { milliseconds } from '../forms/amounts.ts';
 import { readKind } from '../forms/kinds.ts';
 import { type ConfKind, confKind, largestOfFe } from '../releases/conf-names.ts';
+import type { ConfReader } from '../schema/keys.ts';
 import { type Lines, linesText } from '../schema/settings.ts';
 import { isCompiled } from './conf.ts';
 import type { Draft } from './draft.ts';
@@ -9,8 +10,6 @@ import { parseSize } from './size.ts';
 import { truthWord } from './truth-word.ts';
 
 type Line = Lines[number];
-/** FEs read the properties of a storage volume as they read their conf file. */
-type Reader = 'fe_conf' | 'be_conf' | 'volume';
 
 /** How StarRocks reads a value: undefined for both if as people do. */
 export interface ConfValue {
@@ -25,7 +24,7 @@ export const checkConfValues = ({ hosts, shared_data }: Draft): Finding[] => [
   ...check(shared_data?.properties ?? [], 'volume'),
 ];
 
-const check = (lines: Lines, reader: Reader): Finding[] =>
+const check = (lines: Lines, reader: ConfReader): Finding[] =>
   lines.flatMap((line: Line) => {
     const { wrong } =
       line.value.kind === 'scalar' ? readConfValue(line.name, linesText([line])[line.name] ?? '', reader) : {};
@@ -36,7 +35,7 @@ const check = (lines: Lines, reader: Reader): Finding[] =>
 const checked = /(_port|log_roll_(num|size_mb))$/;
 
 /** @param name the key, which says of which kind its value is */
-export function readConfValue(name: string, text: string, reader: Reader): ConfValue {
+export function readConfValue(name: string, text: string, reader: ConfReader): ConfValue {
   // `checkConf` refuses longer ones.
   if (text === '' || text.length > 1024 || text.includes('${') || isCompiled(name)) return {};
   const kind = kindOf(name, reader);
@@ -59,7 +58,7 @@ export function readConfValue(name: string, text: string, reader: Reader): ConfV
   return { wrong: { message, hint: hintFor(text, kind) } };
 }
 
-function kindOf(name: string, reader: Reader): ConfKind | undefined {
+function kindOf(name: string, reader: ConfReader): ConfKind | undefined {
   if (reader === 'volume') return /\.(enable|use)_/.test(name) ? 'truth' : undefined;
   return confKind(reader, name);
 }
@@ -69,7 +68,7 @@ function kindOf(name: string, reader: Reader): ConfKind | undefined {
  * and does not start with another text (ConfigBase.java, configbase.cpp).
  * @param isKnown the key takes only true and false; others may mean something else by `1`
  */
-function readTruth(name: string, text: string, reader: Reader, isKnown: boolean): ConfValue {
+function readTruth(name: string, text: string, reader: ConfReader, isKnown: boolean): ConfValue {
   const known = isKnown ? readKind('truth', text, () => true) : undefined;
   const meant = known === undefined ? truthWord(text) : known === 'true';
   const isRead = reader === 'be_conf' ? /^(true|false|1|0)$/i.test(text) : /^true$/i.test(text) || meant === false;

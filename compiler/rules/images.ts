@@ -6,8 +6,9 @@ import { type ClusterValues, keys } from '../schema/cluster-yaml.ts';
 import type { Placed } from '../source/span.ts';
 import type { Draft } from './draft.ts';
 
+/** Digits behind a colon are the port of a registry only if a `/` follows: `k:2` has the tag 2. */
 const reference =
-  /^(?<name>[A-Za-z0-9][A-Za-z0-9._-]*(?::\d+)?(?:\/[A-Za-z0-9][A-Za-z0-9._-]*)*)(?::(?<tag>\w[\w.-]{0,127}))?(?:@(?<digest>sha256:[0-9a-f]{64}))?$/;
+  /^(?<name>[A-Za-z0-9][A-Za-z0-9._-]*(?:(?::\d+)?(?:\/[A-Za-z0-9][A-Za-z0-9._-]*)+)?)(?::(?<tag>\w[\w.-]{0,127}))?(?:@(?<digest>sha256:[0-9a-f]{64}))?$/;
 
 /** Returns null for a login without user or password. @param registry null for Docker Hub */
 export function registryLogin(

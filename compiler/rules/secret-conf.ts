@@ -31,6 +31,9 @@ const secretForm =
 /** Tells whether a setting or a variable is a secret, by its name or by the form of its value. */
 export const holdsSecret = (name: string, value: string): boolean => isSecretKey(name) || secretForm.test(value);
 
+/** Returns a value for a hint: messages end up in logs. */
+export const unlessSecret = (name: string, value: string): string => (holdsSecret(name, value) ? '…' : value);
+
 const isSecret = ({ name, value }: Lines[number]): boolean =>
   holdsSecret(name, value.kind === 'scalar' ? String(value.value) : '');
 

@@ -1,9 +1,10 @@
 import type { Finding } from '../diagnostics/finding.ts';
 import { nearest } from '../diagnostics/nearest.ts';
-import type { Entry, MapNode, Node, ScalarNode } from '../source/node.ts';
+import { unlessSecret } from '../rules/secret-conf.ts';
+import { type Entry, type MapNode, type Node, type ScalarNode, withItems, withValues } from '../source/node.ts';
 import type { Span } from '../source/span.ts';
 import schema from './keys.json' with { type: 'json' };
-import { resolve, type SchemaNode, typesOf } from './keys.ts';
+import { isConfReader, resolve, type SchemaNode, schemaOfKey, typesOf } from './keys.ts';
 import { roleFrom, written } from './right-form.ts';
 
 /**
@@ -19,20 +20,14 @@ export function mendEntries(root: Node): { root: Node; findings: Finding[] } {
 function mend(node: Node, reference: SchemaNode, findings: Finding[]): Node {
   const described = resolve(reference);
   if (node.kind === 'scalar') return node;
-  if (node.kind === 'list') {
-    const items = node.items.map(item => mend(item, described.items ?? {}, findings));
-    return items.every((item, index) => item === node.items[index]) ? node : { ...node, items };
-  }
+  if (node.kind === 'list') return withItems(node, item => mend(item, described.items ?? {}, findings));
   const spaced = withBlanks(node, findings);
   const list = typesOf(described).includes('array') ? listOf(spaced, resolve(described.items ?? {}), findings) : null;
   if (list !== null) return mend(list, described, findings);
-  const named = withIdentity(spaced, described, findings);
-  const { properties = {} } = described;
-  const changed = [...named.entries].flatMap(([name, entry]): [string, Entry][] => {
-    const value = mend(entry.value, Object.hasOwn(properties, name) ? (properties[name] ?? {}) : {}, findings);
-    return value === entry.value ? [] : [[name, { ...entry, value }]];
-  });
-  return changed.length === 0 ? named : { ...named, entries: new Map([...named.entries, ...changed]) };
+  const named = isConfReader(described['x-kind'])
+    ? withoutEquals(withCommas(spaced, findings), findings)
+    : withIdentity(spaced, described, findings);
+  return withValues(named, (value, name) => mend(value, schemaOfKey(described, name) ?? {}, findings));
 }
 
 /** Between braces, YAML reads `fe:observer` as one key without a value. */
@@ -53,6 +48,50 @@ function withBlanks(map: MapNode, findings: Finding[]): MapNode {
   });
   return mended;
 }
+
+/** Between braces, YAML reads `audit_log_modules: slow_query, query` as two keys, the second without a value. */
+function withCommas(map: MapNode, findings: Finding[]): MapNode {
+  const entries: [string, Entry][] = [];
+  const joined = new Map<string, ScalarNode>();
+  for (const [name, entry] of map.entries) {
+    const [owner, before] = entries.at(-1) ?? [];
+    if (owner === undefined || !entry.isBare || !isEmpty(entry.value) || !isUnquoted(before?.value)) {
+      entries.push([name, entry]);
+      continue;
+    }
+    const { source, at } = joined.get(owner) ?? before.value;
+    const comma = entry.key.start - at.end > 1 ? ', ' : ',';
+    joined.set(owner, scalar(`${source}${comma}${name}`, { start: at.start, end: entry.key.end }));
+  }
+  for (const [name, { source, at }] of joined)
+    findings.push({
+      code: 'E_YAML_SYNTAX',
+      at,
+      message: `Between braces, a comma ends the value of \`${name}\`, and YAML reads the rest as keys without values.`,
+      hint: `Put the whole value in quotes: \`${name}: "${unlessSecret(name, source)}"\`. If a key follows the comma, give it a colon and a value.`,
+    });
+  return joined.size === 0
+    ? map
+    : withValues({ ...map, entries: new Map(entries) }, (value, name) => joined.get(name) ?? value);
+}
+
+/** Who turns the line `key = x` of a conf file into `key: = x` gives StarRocks the value `= x`. */
+const withoutEquals = (map: MapNode, findings: Finding[]): MapNode =>
+  withValues(map, (value, name) => {
+    const [, meant] = isUnquoted(value) ? (/^= *(\S.*)$/.exec(value.source) ?? []) : [];
+    if (meant === undefined) return value;
+    findings.push({
+      code: 'E_FORMAT',
+      at: value.at,
+      message: `The value of \`${name}\` begins with \`=\`, which StarRocks would read as a part of it.`,
+      hint: `Write \`${name}: ${unlessSecret(name, meant)}\`. If the \`=\` belongs to the value, put the value in quotes.`,
+    });
+    return scalar(meant, value.at);
+  });
+
+/** Quotes make the place of a value longer than its text. */
+const isUnquoted = (node: Node | undefined): node is ScalarNode =>
+  node?.kind === 'scalar' && node.source.length === node.at.end - node.at.start;
 
 /** Reads machines or folders that are keys of one mapping, as in an inventory of Ansible, as a list. */
 function listOf(map: MapNode, item: SchemaNode, findings: Finding[]): Node | null {

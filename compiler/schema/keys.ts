@@ -53,6 +53,15 @@ export function resolve(node: SchemaNode): SchemaNode {
   return name === undefined ? node : (definitions[name] ?? {});
 }
 
+/** Returns the schema of a key of this mapping, or undefined if it has no such key. */
+export const schemaOfKey = ({ properties = {} }: SchemaNode, name: string): SchemaNode | undefined =>
+  Object.hasOwn(properties, name) ? properties[name] : undefined;
+
+/** The kinds of mappings whose lines StarRocks reads. FEs read the properties of a storage volume as they read their conf file. */
+export type ConfReader = 'fe_conf' | 'be_conf' | 'volume';
+
+export const isConfReader = (kind = ''): kind is ConfReader => ['fe_conf', 'be_conf', 'volume'].includes(kind);
+
 /**
  * Returns every key of cluster.yaml in the order of the schema, each mapping before its keys.
  * @throws if an `x-edit` of the schema is malformed

@@ -22,6 +22,8 @@ export interface MapNode {
 export interface Entry {
   readonly key: Span;
   readonly value: Node;
+  /** No colon follows the key, as in `{ a: 1, b }`. */
+  readonly isBare?: boolean;
 }
 
 export interface ListNode {
@@ -37,6 +39,21 @@ export function child(node: Node | undefined, key: string): Node | undefined {
 
 export function items(node: Node | undefined): readonly Node[] {
   return node?.kind === 'list' ? node.items : [];
+}
+
+/** Returns the list with other entries, or the same node if none changes. */
+export function withItems(list: ListNode, change: (item: Node) => Node): ListNode {
+  const items = list.items.map(change);
+  return items.every((item, index) => item === list.items[index]) ? list : { ...list, items };
+}
+
+/** Returns the mapping with other values, or the same node if none changes. */
+export function withValues(map: MapNode, change: (value: Node, name: string) => Node): MapNode {
+  const changed = [...map.entries].flatMap(([name, entry]): [string, Entry][] => {
+    const value = change(entry.value, name);
+    return value === entry.value ? [] : [[name, { ...entry, value }]];
+  });
+  return changed.length === 0 ? map : { ...map, entries: new Map([...map.entries, ...changed]) };
 }
 
 /** Returns a text and its place, or undefined for any other value, which the schema reports. */

@@ -124,7 +124,7 @@ class Conversion {
       }
       const first = entries.get(name);
       const value = this.node(pair.value, key);
-      if (first === undefined) entries.set(name, { key, value });
+      if (first === undefined) entries.set(name, { key, value, isBare: pair.value === null });
       else this.findings.push(refusal.duplicateKey(name, first.key, key));
     }
     return entries;

@@ -30,3 +30,11 @@ describe('a registry', () => {
     expect(both).toEqual([expect.stringContaining('E_IMAGE With `over_ssh`, only the machine that runs the deploy')]);
   });
 });
+
+it('digits behind a colon are a tag, and a port only in front of a path', () => {
+  expect(imagesOf('{ fe: k:2, be: mirror:5000/k:2 }').names.slice(0, 2)).toEqual(['k:2', 'mirror:5000/k:2']);
+  expect(diagnose(withLine('images: { fe: mirror:5000/k }'))).toEqual([
+    '8:15 E_IMAGE `mirror:5000/k` has neither a tag nor a digest, which means `latest`. | Write `mirror:5000/k:3.3.18`.',
+  ]);
+  expect(diagnose(withLine('images: { fe: k:2:3 }'))).toEqual([expect.stringContaining('is not an image reference')]);
+});

@@ -61,6 +61,8 @@ it.each([[below('fe_conf:', 'a: >', '  b=c')], [below('fe_files:', 'x.yaml: |', 
 
 it.each([
   ['fe_conf:', 'ssl_key_password = hunter2'],
+  ['fe_conf:', 'ssl_key_password: = hunter2'],
+  ['fe_conf:', '{ ssl_key_password: a,hunter2 }'],
   ['fe_env:', 'HTTPS_PROXY=http://ops:hunter2@proxy'],
 ])('a pasted secret is masked: %s %s', (head, line) => {
   const text = below(head, line);
@@ -75,3 +77,37 @@ it.each(['fe_conf:', 'be_conf: |', 'fe_env:\n    # none', 'be_secrets:', 'resour
     expect(read(below(head)).cluster).toEqual(read(withLine('')).cluster);
   },
 );
+
+describe('a line that keeps its `=` behind the colon', () => {
+  it.each([
+    ['fe_conf:', 'a: = x', '10:8', 'a: x'],
+    ['fe_conf:', 'qe_slow_log_ms: =5000', '10:21', 'qe_slow_log_ms: 5000'],
+    ['be_conf:', 'sys_log_level: = INFO', '10:20', 'sys_log_level: INFO'],
+  ])('is one error with the line to write: %s %s', (head, line, place, right) => {
+    expect(diagnose(below(head, line))).toEqual([
+      `${place} E_FORMAT The value of \`${line.split(':')[0]}\` begins with \`=\`, which StarRocks would read as a part of it. | Write \`${right}\`. If the \`=\` belongs to the value, put the value in quotes.`,
+    ]);
+    expect(diagnose(below(head, right))).toEqual([]);
+  });
+
+  it('is meant so in quotes, alone, and in a variable', () => {
+    expect(read(below('fe_conf:', 'a: "= x"', 'b: =')).cluster?.hosts[0]?.fe?.conf).toEqual({ a: '= x', b: '=' });
+    expect(read(below('fe_env:', 'A: = x')).cluster?.hosts[0]?.fe_env).toEqual({ A: '= x' });
+  });
+});
+
+describe('a value with commas between braces', () => {
+  it.each([
+    ['audit_log_modules', 'slow_query, query', '9:33'],
+    ['a', 'ou=x,dc=y,dc=z', '9:17'],
+  ])('is one error with the quotes to write: %s: %s', (name, value, place) => {
+    expect(diagnose(below(`fe_conf: { ${name}: ${value}, b: 1 }`))).toEqual([
+      `${place} E_YAML_SYNTAX Between braces, a comma ends the value of \`${name}\`, and YAML reads the rest as keys without values. | Put the whole value in quotes: \`${name}: "${value}"\`. If a key follows the comma, give it a colon and a value.`,
+    ]);
+    expect(read(below(`fe_conf: { ${name}: "${value}" }`)).cluster?.hosts[0]?.fe?.conf).toEqual({ [name]: value });
+  });
+
+  it.each(['{ a: x, b: }', '{ a: "x", b }', '{ b }'])('is none in %s', lines => {
+    expect(diagnose(below(`fe_conf: ${lines}`))).toEqual([expect.stringContaining('E_TYPE `b` has no value.')]);
+  });
+});
