@@ -1,4 +1,5 @@
 import { hostPort, isName } from '../contract/address.ts';
+import { NOTICE } from '../emit/notice.ts';
 import type { ClientProxy, Cluster } from '../model/cluster.ts';
 
 /** Only the machine itself reaches it, and no other program listens there. */
@@ -34,7 +35,7 @@ export function haproxyConfig({ hosts, fe_ports }: Cluster, own: string, proxy: 
   // With `transparent`, HAProxy listens on an address that the machine does not have yet (IP_FREEBIND, without a capability).
   const binds = (at: number): string =>
     `bind ${hostPort(listen, at)}${address === null || listen === '' ? '' : `\n  bind ${hostPort(address, at)} transparent`}`;
-  return `# Compiled from cluster.yaml: change that file and run \`npm run compile\`. HAProxy reads this file again when it changes.
+  return `# ${NOTICE} HAProxy reads this file again when it changes.
 global
   log stdout format raw local0 notice
   # HAProxy takes memory for as many connections as the machine allows it files.

@@ -1,7 +1,7 @@
 import type { ToolName } from '../contract/cluster-json.ts';
 import { TOOL_DATA } from '../contract/tool-data.ts';
-import { type ComposeService, common, logAndLabels } from '../emit/compose.ts';
-import type { MountedFile } from '../emit/mounted-file.ts';
+import { type ComposeService, confined, logAndLabels } from '../emit/compose.ts';
+import { type MountedFile, mountedFile } from '../emit/mounted-file.ts';
 import type { Host } from '../model/cluster.ts';
 import keepalived from '../scripts/keepalived.sh';
 import { healthUrl } from './haproxy-config.ts';
@@ -17,12 +17,8 @@ export const keepalivedServices = ({ proxy }: Host): (readonly [ToolName, Compos
         [
           NAME,
           {
-            ...common(NAME, 'KEEPALIVED'),
-            user: 'root',
-            cap_drop: ['ALL'],
             // It sets an address, and sends VRRP and ARP. Its folders may belong to the SSH user.
-            cap_add: ['DAC_OVERRIDE', 'NET_ADMIN', 'NET_RAW'],
-            security_opt: ['no-new-privileges:true'],
+            ...confined('keepalived', 'NET_ADMIN', 'NET_RAW'),
             restart: 'unless-stopped',
             ...logAndLabels(NAME, 'KEEPALIVED'),
             // keepalived has no official image, and the others each start in a way of their own.
@@ -46,7 +42,7 @@ export function keepalivedFiles({ address: own, proxy }: Host): MountedFile[] {
   };
   const lines = Object.entries(settings).map(([name, value]) => `${name} ${value}\n`);
   return [
-    { path: 'conf/keepalived/keepalived.sh', text: keepalived, mode: '0644', services: [NAME] },
-    { path: 'conf/keepalived/settings', text: lines.join(''), mode: '0644', services: [] },
+    mountedFile('conf/keepalived/keepalived.sh', keepalived, NAME),
+    mountedFile('conf/keepalived/settings', lines.join('')),
   ];
 }

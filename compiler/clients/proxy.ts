@@ -1,7 +1,7 @@
 import type { ToolName } from '../contract/cluster-json.ts';
 import { TOOL_DATA } from '../contract/tool-data.ts';
-import { type ComposeService, common, logAndLabels } from '../emit/compose.ts';
-import type { MountedFile } from '../emit/mounted-file.ts';
+import { type ComposeService, confined, logAndLabels } from '../emit/compose.ts';
+import { type MountedFile, mountedFile } from '../emit/mounted-file.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
 import haproxy from '../scripts/haproxy.sh';
 import leaders from '../scripts/leaders.lua';
@@ -23,12 +23,7 @@ export const proxyServices = ({ proxy, ulimits }: Host): (readonly [ToolName, Co
         [
           NAME,
           {
-            ...common(NAME, 'HAPROXY'),
-            // Docker makes the data folder, so it belongs to root.
-            user: 'root',
-            cap_drop: ['ALL'],
-            cap_add: ['DAC_OVERRIDE'],
-            security_opt: ['no-new-privileges:true'],
+            ...confined('haproxy'),
             restart: 'unless-stopped',
             ...logAndLabels(NAME, 'HAPROXY'),
             command: ['sh', `${CONFIG}/haproxy.sh`, TOOL_DATA.haproxy],
@@ -43,16 +38,14 @@ export const proxyServices = ({ proxy, ulimits }: Host): (readonly [ToolName, Co
 /** Returns the files that it mounts. HAProxy reads those without a service again whenever they change. */
 export function proxyFiles(cluster: Cluster, { address: own, proxy }: Host): MountedFile[] {
   if (proxy === null) return [];
-  const file = (name: string, text: string, ...services: ToolName[]): MountedFile => ({
-    ...{ path: `conf/haproxy/${name}`, text, mode: '0644', services },
-  });
+
   // Without others, HAProxy closes its connections when it stops. It must do so before the address moves: afterwards, their
   // clients would wait for ever for an answer.
   const others = proxy.address === null ? proxy.hosts.filter(host => host !== own) : [];
   return [
-    file('haproxy.cfg', haproxyConfig(cluster, own, proxy)),
-    file('haproxy.sh', haproxy, NAME),
-    file('leaders.lua', leaders),
-    file('others', others.map(other => `${other}\n`).join('')),
+    mountedFile('conf/haproxy/haproxy.cfg', haproxyConfig(cluster, own, proxy)),
+    mountedFile('conf/haproxy/haproxy.sh', haproxy, NAME),
+    mountedFile('conf/haproxy/leaders.lua', leaders),
+    mountedFile('conf/haproxy/others', others.map(other => `${other}\n`).join('')),
   ];
 }

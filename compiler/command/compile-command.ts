@@ -4,6 +4,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { Command } from 'commander';
 import { type Compiled, compile } from '../compile.ts';
 import { renderAsAnnotations } from '../diagnostics/annotation.ts';
+import { plural } from '../diagnostics/counted.ts';
 import { renderAsJson } from '../diagnostics/json.ts';
 import { renderForTerminal } from '../diagnostics/terminal.ts';
 import { DIGESTS } from '../emit/kept-digests.ts';
@@ -12,7 +13,7 @@ import { decodeText } from '../source/decode.ts';
 import { type Difference, differences, writtenFiles } from '../stale/difference.ts';
 import { renderStale, renderWritten } from '../stale/render.ts';
 import { confIn, named, outFolder, readIfThere, readTree, recover, replace } from './compiled-folder.ts';
-import { finish, Refusal, readOrRefuse, say } from './finish.ts';
+import { finish, Refusal, readClusterFile, say } from './finish.ts';
 import { isFirstDraft, withKnownPorts } from './known-ports.ts';
 import { otherClusters } from './other-clusters.ts';
 
@@ -32,7 +33,7 @@ interface CompileOptions {
 function runCompile(options: CompileOptions): number {
   const out = outFolder(options);
   if (options.check !== true) recover(out);
-  const text = readOrRefuse(options.cluster, 'Name another file with --cluster FILE.');
+  const text = readClusterFile(options.cluster);
   const previousFile = join(options.out, 'cluster.json');
   const previous = readIfThere(previousFile);
   const others = otherClusters(options.cluster);
@@ -96,8 +97,7 @@ function write(
     process.stderr.write(
       `warning: the compiler did not write ${named(options.out, foreign)}. They stay for now: move them out of ${options.out}.\n`,
     );
-  const hosts = clusterJson?.hosts.length ?? 0;
-  const machines = `${hosts} ${hosts === 1 ? 'machine' : 'machines'} of ${clusterJson?.cluster}`;
+  const machines = `${plural(clusterJson?.hosts.length ?? 0, 'machine')} of ${clusterJson?.cluster}`;
   say(own.length > 0 ? `compiled for ${machines}` : `${options.out} is up to date: ${machines}`);
 }
 

@@ -12,6 +12,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
+import { firstOf } from '../diagnostics/counted.ts';
 import { visible } from '../diagnostics/visible.ts';
 import type { EmittedFile } from '../emit/host-folder.ts';
 import { type FoundFile, writtenFiles } from '../stale/difference.ts';
@@ -40,10 +41,13 @@ export function readIfThere(file: string): string | null {
   }
 }
 
-export function named(out: string, paths: readonly string[]): string {
-  const first = paths.slice(0, 5).map(path => visible(join(out, path)));
-  return `${first.join(', ')}${paths.length > 5 ? ` and ${paths.length - 5} more` : ''}`;
-}
+export const named = (out: string, paths: readonly string[]): string =>
+  visible(
+    firstOf(
+      paths.map(path => join(out, path)),
+      5,
+    ),
+  );
 
 /** Finds everything below `folder` that is not a folder, by path. Reads only files to which the compiler writes. */
 export function readTree(folder: string, compiled: ReadonlyMap<string, EmittedFile>): Map<string, FoundFile> {

@@ -63,4 +63,4 @@ const isTop = (folder: string): boolean => ['.git', '.github'].some(name => exis
 
 /** Finds the cluster's name, even in a cluster.yaml or cluster.json that is otherwise broken. */
 export const declaredName = (text: string): string | null =>
-  readKind('name', /^\s*["']?cluster["']?\s*:\s*["']?([\w. -]+)/m.exec(text)?.[1] ?? '', () => true) ?? null;
+  readKind('name', /^\s*["']?cluster["']?\s*:\s*["']?([\w. -]+)/m.exec(text)?.[1] ?? '') ?? null;

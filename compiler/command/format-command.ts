@@ -1,12 +1,13 @@
 /** Writes the clean form of each value into the cluster file. */
-import { renameSync, statSync, writeFileSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { Command } from 'commander';
 import { formEdits } from '../forms/format.ts';
 import { bothForms } from '../forms/told.ts';
 import { readCluster } from '../read.ts';
 import { decodeText } from '../source/decode.ts';
 import { type Edit, edited } from '../source/edit.ts';
-import { finish, readOrRefuse, say } from './finish.ts';
+import { lineAt } from '../source/span.ts';
+import { finish, readClusterFile, say, writeWhole } from './finish.ts';
 
 interface FormatOptions {
   readonly cluster: string;
@@ -15,7 +16,7 @@ interface FormatOptions {
 
 /** @returns the exit code: 0, or 2 if `--check` finds something to write */
 function runFormat({ cluster, check }: FormatOptions): number {
-  const bytes = readOrRefuse(cluster, 'Name another file with --cluster FILE.');
+  const bytes = readClusterFile(cluster);
   const before = decodeText(bytes);
   const { taken } = readCluster({ file: cluster, text: bytes, previous: undefined });
   const edits = formEdits(before, taken);
@@ -26,8 +27,7 @@ function runFormat({ cluster, check }: FormatOptions): number {
   }
   for (const line of shown(before, edits)) say(line);
   if (check === true) return 2;
-  writeFileSync(`${cluster}.next`, after, { mode: statSync(cluster).mode });
-  renameSync(`${cluster}.next`, cluster);
+  writeWhole(cluster, after, statSync(cluster).mode);
   say(`${cluster} written`);
   return 0;
 }
@@ -35,10 +35,10 @@ function runFormat({ cluster, check }: FormatOptions): number {
 const mostLines = 16;
 
 function shown(text: string, edits: readonly Edit[]): string[] {
-  const lines = edits.map(({ from, to, text: clean }) => {
-    const line = text.slice(0, from).split('\n').length;
-    return `line ${line}: ${bothForms(text.slice(from, to), clean, 64).join(' → ')}`;
-  });
+  const lines = edits.map(
+    ({ from, to, text: clean }) =>
+      `line ${lineAt(text, from)}: ${bothForms(text.slice(from, to), clean, 64).join(' → ')}`,
+  );
   if (lines.length === 0) return ['saved as UTF-8'];
   return lines.length > mostLines
     ? [...lines.slice(0, mostLines - 1), `… and ${lines.length - mostLines + 1} more`]

@@ -1,7 +1,8 @@
 /** Makes a cluster file from env files that somebody keeps by hand. */
-import { existsSync, mkdirSync, readdirSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { Command } from 'commander';
+import { firstOf, plural } from '../diagnostics/counted.ts';
 import { visible } from '../diagnostics/visible.ts';
 import { inCleanForm } from '../forms/format.ts';
 import { readKind } from '../forms/kinds.ts';
@@ -9,7 +10,7 @@ import { type HostEnv, importEnvFiles, serviceOf } from '../import/import-env-fi
 import { importTopology, isTopology } from '../import/import-topology.ts';
 import { RECOMMENDED } from '../releases/release-table.ts';
 import { decodeText } from '../source/decode.ts';
-import { finish, Refusal, readOrRefuse, say } from './finish.ts';
+import { finish, Refusal, readOrRefuse, say, writeWhole } from './finish.ts';
 
 /** Where the cluster file is written. */
 export interface ImportTarget {
@@ -25,7 +26,7 @@ export interface ImportOptions extends ImportTarget {
 
 function runImport(files: readonly string[], { version, ...target }: ImportOptions): number {
   if (files.length === 0) throw new Refusal('Name the app.env of each host, or a running cluster with --from ADDRESS.');
-  const release = version === undefined ? null : readKind('version', version, () => true);
+  const release = version === undefined ? null : readKind('version', version);
   if (release === undefined)
     throw new Refusal(
       `--version ${visible(version ?? '')} is no release: write its three numbers, such as ${RECOMMENDED}.`,
@@ -74,13 +75,9 @@ export function writeImported(
   const text = inCleanForm(found);
   if (out === '-') process.stdout.write(text);
   else {
-    // Rename the new file into place, so that a kill leaves the old cluster file complete.
     mkdirSync(dirname(out), { recursive: true });
-    writeFileSync(`${out}.next`, text.replaceAll('./compiler/cluster.schema.json', schemaFor(out)));
-    renameSync(`${out}.next`, out);
-    say(
-      `${out} written: ${machines} ${machines === 1 ? 'machine' : 'machines'}. Check it, then run \`npm run compile\`.`,
-    );
+    writeWhole(out, text.replaceAll('./compiler/cluster.schema.json', schemaFor(out)));
+    say(`${out} written: ${plural(machines, 'machine')}. Check it, then run \`npm run compile\`.`);
   }
   for (const sentence of warnings) process.stderr.write(`warning: ${visible(sentence)}\n`);
 }
@@ -123,8 +120,7 @@ function unusedBeside(app: string, services: HostEnv['services']): string[] {
   const others = readdirSync(dirname(app), { withFileTypes: true }).filter(one => one.isFile() && !read.has(one.name));
   if (others.length === 0) return [];
   const names = others.map(({ name }) => name).sort();
-  const more = names.length > 8 ? ` and ${names.length - 8} more` : '';
-  return [`${dirname(app)}: not read: ${names.slice(0, 8).join(', ')}${more}.`];
+  return [`${dirname(app)}: not read: ${firstOf(names, 8)}.`];
 }
 
 export const importFiles = (files: string[], options: ImportOptions): void => finish(() => runImport(files, options));

@@ -37,17 +37,18 @@ export function isFirstDraft(file: string): boolean {
   const folder = dirname(resolve(file));
   const parents = folder.split(sep).map((_, at, all) => all.slice(0, at + 1).join(sep));
   if (!parents.some(parent => existsSync(join(`${parent}${sep}`, '.git')))) return true;
-  const git = (...words: string[]) => spawnSync('git', ['-C', folder, ...words]).status;
-  return git('rev-parse', '--git-dir') === 0 && git('rev-parse', '--verify', '--quiet', 'HEAD') !== 0;
+  return git(file, 'rev-parse', '--git-dir') !== null && git(file, 'rev-parse', '--verify', '--quiet', 'HEAD') === null;
 }
 
 /** The file as of the newest commit that this branch and the main branch share; null if git has none. */
 function committed(file: string): string | null {
+  const shared = git(file, 'merge-base', 'HEAD', 'origin/HEAD')?.trim() ?? 'HEAD';
+  return git(file, 'show', `${shared}:./${basename(file)}`);
+}
+
+/** Runs git in the folder of a file. Returns its output, or null if it fails. */
+function git(file: string, ...words: string[]): string | null {
   const folder = dirname(resolve(file));
-  const git = (...words: string[]): string | null => {
-    const { status, stdout } = spawnSync('git', ['-C', folder, ...words], { encoding: 'utf8', maxBuffer: 2 ** 28 });
-    return status === 0 ? stdout : null;
-  };
-  const shared = git('merge-base', 'HEAD', 'origin/HEAD')?.trim() ?? 'HEAD';
-  return git('show', `${shared}:./${basename(file)}`);
+  const { status, stdout } = spawnSync('git', ['-C', folder, ...words], { encoding: 'utf8', maxBuffer: 2 ** 28 });
+  return status === 0 ? stdout : null;
 }

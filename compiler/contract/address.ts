@@ -15,6 +15,17 @@ export const isName = (address: string): boolean => !/^[\d.]+$|:/.test(address);
 /** Whether an address that StarRocks or cluster.yaml has is one of IPv6. */
 export const isIpv6 = (address: string): boolean => address.includes(':');
 
+/** Returns the four numbers of an IPv4 address, or undefined for any other form, such as one with leading zeros. */
+export function parseIpv4(text: string): readonly [number, number, number, number] | undefined {
+  const parts = text.split('.');
+  if (parts.length !== 4 || !parts.every(part => /^(0|[1-9]\d{0,2})$/.test(part) && Number(part) <= 255))
+    return undefined;
+  const [a = 0, b = 0, c = 0, d = 0] = parts.map(Number);
+  return [a, b, c, d];
+}
+
+export const isIpv4 = (text: string): boolean => parseIpv4(text) !== undefined;
+
 /**
  * Returns an IPv6 address in the short lower-case form of RFC 5952, by which an FE and a BE call themselves.
  * @returns undefined for any other text
@@ -29,6 +40,12 @@ export const bracketed = (address: string): string => (isIpv6(address) ? `[${add
 
 /** Returns `10.0.0.1:9030` or `[fd00::1]:9030`, as StarRocks, URLs and people write it. */
 export const hostPort = (address: string, port: number): string => `${bracketed(address)}:${port}`;
+
+/** Splits what `hostPort` writes; the host keeps its brackets. Without them, the end of an IPv6 address is no port. */
+export function splitPort(text: string): { readonly host: string; readonly port: string | undefined } {
+  const [, host = text, port] = /^([^:]+|.*\]):(\d+)$/.exec(text) ?? [];
+  return { host, port };
+}
 
 /** Returns a host name for a machine that has an address, but no name. */
 export const nameFor = (address: string): string => `starrocks-${address.replaceAll(/[.:]/g, '-')}`;

@@ -1,5 +1,6 @@
 import type { ErrorObject, ValidateFunction } from 'ajv';
 import { compileSchema } from '../schema/compile-schema.ts';
+import { field } from './any-json.ts';
 import schema from './cluster-json.schema.json' with { type: 'json' };
 import type { ClusterJson } from './cluster-json.ts';
 
@@ -18,7 +19,7 @@ let validate: ValidateFunction<ClusterJson> | undefined;
 export function readClusterJson(text: string): ClusterJsonReading {
   const parsed = parseJson(text);
   if (parsed === undefined) return { cluster: null, problems: ['It is not JSON.'] };
-  const format = typeof parsed === 'object' && parsed !== null && 'format' in parsed ? parsed.format : undefined;
+  const format = field(parsed, 'format');
   if (typeof format === 'number' && format !== 1) {
     return { cluster: null, problems: [`It has format ${format}, and this program reads format 1.`] };
   }

@@ -1,5 +1,6 @@
 import type { ValidateFunction } from 'ajv';
 import { compileSchema } from '../schema/compile-schema.ts';
+import { field, listAt } from './any-json.ts';
 import contract from './cluster-json.schema.json' with { type: 'json' };
 import type { CompiledHost } from './cluster-json.ts';
 import { parseJson } from './read-cluster-json.ts';
@@ -12,14 +13,8 @@ let validate: ValidateFunction<CompiledHost> | undefined;
  * @returns null if the file does not have the host, or if its entry is not valid
  */
 export function readHost(text: string, address: string): CompiledHost | null {
-  const json = parseJson(text);
-  const hosts = typeof json === 'object' && json !== null && 'hosts' in json ? json.hosts : null;
-  if (!Array.isArray(hosts)) return null;
-  const host: unknown = hosts.find(one => one?.address === address);
+  const host = listAt(parseJson(text), 'hosts').find(one => field(one, 'address') === address);
   const { definitions } = contract;
-  validate ??= compileSchema<CompiledHost>({
-    ...definitions.host,
-    definitions,
-  });
+  validate ??= compileSchema<CompiledHost>({ ...definitions.host, definitions });
   return validate(host) ? host : null;
 }

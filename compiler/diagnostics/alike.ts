@@ -1,3 +1,4 @@
+import { enumerated } from './counted.ts';
 import type { Diagnostic } from './diagnostic.ts';
 
 /** From this count on, diagnostics that differ only in a number, such as an address, become a single message. */
@@ -39,5 +40,5 @@ function elsewhere(line: number, others: readonly Diagnostic[]): string {
   if (lines.length === 0) return `${others.length + 1} times in this line`;
   const more = lines.length > mostLines ? [`${lines.length - mostLines + 1} more`] : [];
   const named = [...lines.slice(0, more.length > 0 ? mostLines - 1 : mostLines).map(String), ...more];
-  return `the same in line${lines.length === 1 ? '' : 's'} ${named.join(', ').replace(/, ([^,]*)$/, ' and $1')}`;
+  return `the same in line${lines.length === 1 ? '' : 's'} ${enumerated(named)}`;
 }

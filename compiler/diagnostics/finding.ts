@@ -4,12 +4,16 @@ import type { Code } from './code.ts';
 import type { Diagnostic, Severity } from './diagnostic.ts';
 import { visible } from './visible.ts';
 
-/** A diagnostic that has offsets instead of lines and columns. */
-export interface Finding {
-  readonly code: Code;
-  readonly at: Span;
+/** Why something is wrong, and what to do. */
+export interface Reason {
   readonly message: string;
   readonly hint: string;
+}
+
+/** A diagnostic that has offsets instead of lines and columns. */
+export interface Finding extends Reason {
+  readonly code: Code;
+  readonly at: Span;
   readonly related?: readonly { readonly at: Span; readonly message: string }[];
 }
 

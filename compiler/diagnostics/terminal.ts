@@ -1,6 +1,7 @@
 import { isPasswordVariable } from '../rules/password.ts';
 import { isSecretKey } from '../rules/secret-conf.ts';
 import type { Code } from './code.ts';
+import { plural } from './counted.ts';
 import type { Diagnostic, RelatedPlace, Severity } from './diagnostic.ts';
 import { visible } from './visible.ts';
 
@@ -95,7 +96,7 @@ function withoutPassword(line: string): string {
 function summary(diagnostics: readonly Diagnostic[]): string[] {
   const counts = (['error', 'warning', 'notice'] as const).flatMap(severity => {
     const count = diagnostics.filter(diagnostic => diagnostic.severity === severity).length;
-    return count === 0 ? [] : [`${count} ${severity}${count === 1 ? '' : 's'}`];
+    return count === 0 ? [] : [plural(count, severity)];
   });
   return counts.length === 0 ? [] : [`${counts.join(', ')}.`];
 }

@@ -1,7 +1,9 @@
 import { stringify } from 'yaml';
-import type { ServiceName } from '../contract/cluster-json.ts';
+import type { ServiceName, ToolKind } from '../contract/cluster-json.ts';
 import type { Be, ContainerFile, Fe, Host } from '../model/cluster.ts';
+import { toolName } from '../monitoring/tool-kinds.ts';
 import { mebibyte, parseSize } from '../rules/size.ts';
+import { NOTICE } from './notice.ts';
 import { beFolder, beLogSource, beName, bePrefix, feSources, ROOT, SPILL, storageMount } from './service-folders.ts';
 
 /** A service in the form of Compose, which takes `${NAME}` from .env. */
@@ -15,7 +17,7 @@ export const composeServices = (host: Host): Services => [
   ...host.be.map(be => [beName(be.index), beService(host, be)] as const),
 ];
 
-const HEADER = `# Compiled from cluster.yaml: change that file and run \`npm run compile\`.
+const HEADER = `# ${NOTICE}
 # Values that differ between machines are in .env, so machines of the same shape have the same file.
 `;
 
@@ -64,13 +66,22 @@ function settings(host: Host, kind: 'fe' | 'be'): ComposeService {
 const literal = (name: string, value: string): string => `${name}=${value.replaceAll('$', '$$$$')}`;
 
 /** @param prefix of the service's variables in .env */
-export function common(name: string, prefix: string): ComposeService {
+function common(name: string, prefix: string): ComposeService {
   return {
     image: `\${${prefix}_IMAGE}`,
     container_name: name,
     network_mode: 'host',
   };
 }
+
+/** Begins the service of a tool. Docker makes its data folder, so that belongs to root. Root may do nothing there but read and write files. */
+export const confined = (kind: ToolKind, ...capabilities: string[]): ComposeService => ({
+  ...common(toolName(kind), kind.toUpperCase()),
+  user: 'root',
+  cap_drop: ['ALL'],
+  cap_add: ['DAC_OVERRIDE', ...capabilities],
+  security_opt: ['no-new-privileges:true'],
+});
 
 /** Compose has no such key, and leaves `x-` alone: the deploy sets the nodes. The line is for people and for the digest. */
 const bound = (memory_nodes: string | null): ComposeService =>

@@ -4,8 +4,9 @@
 
 import { javaOf } from '../releases/java.ts';
 import { RECOMMENDED } from '../releases/release-table.ts';
+import { NOTICE } from './notice.ts';
 
-const HEADER = `# Compiled from cluster.yaml: change that file and run \`npm run compile\`.
+const HEADER = `# ${NOTICE}
 # \${NAME} is filled by StarRocks from the env file of this host.
 `;
 
@@ -89,13 +90,12 @@ sys_log_roll_num = 10
 const javaVariable = (release: string): string =>
   javaOf(release) === 11 ? 'JAVA_OPTS_FOR_JDK_9_AND_LATER' : 'JAVA_OPTS';
 
+/** Splits a line of JVM options. */
+export const optionsIn = (line: string | null | undefined): string[] =>
+  (line ?? '').split(' ').filter(option => option !== '');
+
 /** Puts one blank before each option. */
-const behind = (options: string | null): string =>
-  (options ?? '')
-    .split(' ')
-    .filter(option => option !== '')
-    .map(option => ` ${option}`)
-    .join('');
+const behind = (line: string | null): string => ['', ...optionsIn(line)].join(' ');
 
 /**
  * Adds the user's own lines from fe_conf or be_conf at the end, sorted, and removes ours with the same key. The rules

@@ -1,6 +1,7 @@
 import type { ServiceName } from '../contract/cluster-json.ts';
 import type { Be, Cluster, Fe, Host } from '../model/cluster.ts';
 import { toolName, toolsOf } from '../monitoring/tool-kinds.ts';
+import { type BePortName, bePortNames } from '../ports/names.ts';
 import { type Env, envText } from './env-text.ts';
 import { beName, bePrefix, stateCopySource, storageMount, storageSource } from './service-folders.ts';
 
@@ -55,15 +56,20 @@ function storageRootPath(be: Be): string {
     .join(';');
 }
 
+/** The variables that hold the ports of a BE. */
+export const BE_PORT_KEYS: Readonly<Record<BePortName, string>> = {
+  be_port: 'BE_PORT',
+  be_http_port: 'BE_HTTP_PORT',
+  heartbeat_service_port: 'HEARTBEAT_PORT',
+  brpc_port: 'BRPC_PORT',
+  starlet_port: 'STARLET_PORT',
+};
+
 export const beEnv = (cluster: Cluster, host: Host, be: Be): string =>
   envText({
     HOST_IP: host.address,
     BE_INDEX: be.index,
-    BE_PORT: be.ports.be_port,
-    BE_HTTP_PORT: be.ports.be_http_port,
-    HEARTBEAT_PORT: be.ports.heartbeat_service_port,
-    BRPC_PORT: be.ports.brpc_port,
-    STARLET_PORT: be.ports.starlet_port,
+    ...Object.fromEntries(bePortNames.map(name => [BE_PORT_KEYS[name], be.ports[name]])),
     FE_HOST: cluster.master_host,
     FE_QUERY_PORT: cluster.fe_ports.query_port,
     CLUSTER: cluster.name,

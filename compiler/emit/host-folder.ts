@@ -24,7 +24,7 @@ import { beConf, feConf } from './conf.ts';
 import { appEnv, beEnv, composeEnv, type Digests, feEnv } from './env-files.ts';
 import { envText } from './env-text.ts';
 import { type Before, digestsOf, type Known } from './kept-digests.ts';
-import type { MountedFile } from './mounted-file.ts';
+import { type MountedFile, mountedFile, textsAmong } from './mounted-file.ts';
 import { beFolder, beFolders, beName, feFolders } from './service-folders.ts';
 import { sha256 } from './sha256.ts';
 import type { Shared } from './shared.ts';
@@ -58,9 +58,9 @@ export function emitHost(cluster: Cluster, host: Host, shared: Shared, before: B
   });
   const digests: Digests = Object.fromEntries(known.map(([name, [present]]) => [name, present?.digest]));
   const unmounted = [
-    file('.env', envText(composeEnv(cluster, host, digests))),
-    file(APP_ENV, appEnv(cluster, host)),
-    file('docker-compose.yml', text),
+    mountedFile('.env', envText(composeEnv(cluster, host, digests))),
+    mountedFile(APP_ENV, appEnv(cluster, host)),
+    mountedFile('docker-compose.yml', text),
   ];
   const files = [...mounted, ...unmounted].sort((a, b) => (a.path < b.path ? -1 : 1));
   return {
@@ -70,14 +70,9 @@ export function emitHost(cluster: Cluster, host: Host, shared: Shared, before: B
   };
 }
 
-const file = (path: string, text: string): MountedFile => ({ path, text, mode: '0644', services: [] });
-
-const script = (name: string, text: string, services: readonly ServiceName[]): MountedFile => ({
-  path: `run/bin/${name}`,
-  text,
-  mode: '0755',
-  services,
-});
+/** Returns nothing for a script that no service needs. */
+const script = (name: string, text: string, services: readonly ServiceName[]): MountedFile[] =>
+  services.length === 0 ? [] : [{ path: `run/bin/${name}`, text, mode: '0755', services }];
 
 /** Returns the files that containers mount. They are part of the services' digests. */
 function mountedFiles(cluster: Cluster, host: Host): MountedFile[] {
@@ -88,30 +83,18 @@ function mountedFiles(cluster: Cluster, host: Host): MountedFile[] {
   return [
     ...(host.fe === null ? [] : feFiles(cluster, host, host.fe)),
     ...host.be.flatMap(be => beFiles(cluster, host, be)),
-    ...(bes.length === 0
-      ? []
-      : [
-          script('be-entrypoint.sh', textFor(host.address, beEntrypoint), bes),
-          script('be-health-check.sh', beHealthCheck, bes),
-        ]),
-    ...textFiles(host),
-    ...(named.length === 0 ? [] : [script('with-names.sh', withNames, named)]),
-    ...(secretive.length === 0 ? [] : [script('with-secrets.sh', withSecrets, secretive)]),
-    ...(owned.length === 0 ? [] : [script('as-user.sh', asUser, owned)]),
+    ...script('be-entrypoint.sh', textFor(host.address, beEntrypoint), bes),
+    ...script('be-health-check.sh', beHealthCheck, bes),
+    ...textsAmong(host.fe?.files ?? [], 'starrocks-fe'),
+    // The BEs of a machine share theirs.
+    ...textsAmong(host.be[0]?.files ?? [], ...bes),
+    ...script('with-names.sh', withNames, named),
+    ...script('with-secrets.sh', withSecrets, secretive),
+    ...script('as-user.sh', asUser, owned),
     ...toolFiles(cluster, host),
     ...proxyFiles(cluster, host),
     ...keepalivedFiles(host),
   ];
-}
-
-/** Returns the files that cluster.yaml holds itself. The BEs of a machine share theirs. */
-function textFiles({ fe, be }: Host): MountedFile[] {
-  const of = (service: Fe | Be | null | undefined, services: readonly ServiceName[]): MountedFile[] =>
-    (service?.files ?? []).flatMap(({ source, text }) =>
-      text === null ? [] : [{ ...file(source.slice('./'.length), text), services }],
-    );
-  const bes = be.map(({ index }) => beName(index));
-  return [...of(fe, ['starrocks-fe']), ...of(be[0], bes)];
 }
 
 const servicesWith = ({ fe, be }: Host, has: (service: Fe | Be) => boolean): ServiceName[] => [
@@ -120,25 +103,21 @@ const servicesWith = ({ fe, be }: Host, has: (service: Fe | Be) => boolean): Ser
 ];
 
 const feFiles = (cluster: Cluster, host: Host, fe: Fe): MountedFile[] => [
-  { ...file('starrocks-fe.env', feEnv(cluster, host, fe)), services: ['starrocks-fe'] },
-  {
-    ...file('conf/fe/fe.conf', textFor(host.address, feConf(fe.conf, host.fe_java_options, cluster.version))),
-    services: ['starrocks-fe'],
-  },
-  script('fe-entrypoint.sh', textFor(host.address, feEntrypoint), ['starrocks-fe']),
+  mountedFile('starrocks-fe.env', feEnv(cluster, host, fe), 'starrocks-fe'),
+  mountedFile(
+    'conf/fe/fe.conf',
+    textFor(host.address, feConf(fe.conf, host.fe_java_options, cluster.version)),
+    'starrocks-fe',
+  ),
+  ...script('fe-entrypoint.sh', textFor(host.address, feEntrypoint), ['starrocks-fe']),
 ];
 
 function beFiles(cluster: Cluster, host: Host, be: Be): MountedFile[] {
   const name = beName(be.index);
+  const conf = textFor(host.address, beConf(be.conf, host.be_java_options, cluster.version, spillFolder(be)));
   return [
-    { ...file(`${name}.env`, beEnv(cluster, host, be)), services: [name] },
-    {
-      ...file(
-        `conf/${beFolder(be.index)}/${be.index === 'cn' ? 'cn' : 'be'}.conf`,
-        textFor(host.address, beConf(be.conf, host.be_java_options, cluster.version, spillFolder(be))),
-      ),
-      services: [name],
-    },
+    mountedFile(`${name}.env`, beEnv(cluster, host, be), name),
+    mountedFile(`conf/${beFolder(be.index)}/${be.index === 'cn' ? 'cn' : 'be'}.conf`, conf, name),
   ];
 }
 

@@ -1,4 +1,5 @@
 import type { ServiceName } from '../contract/cluster-json.ts';
+import type { ContainerFile } from '../model/cluster.ts';
 
 /** A file of a host's folder, and the services that mount it. */
 export interface MountedFile {
@@ -7,3 +8,17 @@ export interface MountedFile {
   readonly mode: '0644' | '0755';
   readonly services: readonly ServiceName[];
 }
+
+/** @param services those that restart when it changes */
+export const mountedFile = (path: string, text: string, ...services: ServiceName[]): MountedFile => ({
+  path,
+  text,
+  mode: '0644',
+  services,
+});
+
+/** Returns the files whose text cluster.yaml holds itself. */
+export const textsAmong = (files: readonly ContainerFile[], ...services: ServiceName[]): MountedFile[] =>
+  files.flatMap(({ source, text }) =>
+    text === null ? [] : [mountedFile(source.slice('./'.length), text, ...services)],
+  );

@@ -21,11 +21,14 @@ export function drawing({ hosts, fe_ports, master_host }: Cluster): string {
   return ['```mermaid', ...lines, '```'].join('\n');
 }
 
+/** Returns `observer`, `follower` or `follower, founds`. */
+export const feRole = ({ fe, address }: Host, masterHost: string): string =>
+  `${fe?.role}${address === masterHost ? ', founds' : ''}`;
+
 function box(host: Host, index: number, masterHost: string): string[] {
-  const role = `${host.fe?.role}${host.address === masterHost ? ', founds' : ''}`;
   return [
     `  subgraph h${index}["${mermaid(host.address)}"]`,
-    ...(host.fe === null ? [] : [`    f${index}["FE ${role}"]`]),
+    ...(host.fe === null ? [] : [`    f${index}["FE ${feRole(host, masterHost)}"]`]),
     ...host.be.map(
       ({ index: be }) =>
         `    b${index}x${be}[("${beName(be).replace('starrocks-be', 'BE').replace('starrocks-cn', 'CN')}")]`,

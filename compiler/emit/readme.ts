@@ -1,11 +1,12 @@
 import { hostPort } from '../contract/address.ts';
 import type { BePorts, MonitoringKind } from '../contract/cluster-json.ts';
+import { plural } from '../diagnostics/counted.ts';
 import type { Be, ClientProxy, Cluster, Fe, Host } from '../model/cluster.ts';
 import { isMonitoring, toolName, toolsOf } from '../monitoring/tool-kinds.ts';
 import { sendsAlerts } from '../monitoring/tools.ts';
 import { code, markdown } from './escape.ts';
 import { mysqlCommand } from './mysql-command.ts';
-import { drawing } from './readme-drawing.ts';
+import { drawing, feRole } from './readme-drawing.ts';
 import { beName } from './service-folders.ts';
 
 /** Returns generated/README.md, which explains the cluster to a person. */
@@ -61,8 +62,6 @@ Alertmanager at ${url('alertmanager')}.${sendsAlerts(host.monitoring) ? '' : NO_
 const NO_RECEIVER = ` Nobody gets the alerts yet: write an \`alertmanager.yml\` under
 \`monitoring.alertmanager_files\` in \`cluster.yaml\`.`;
 
-const plural = (number: number, word: string): string => `${number} ${word}${number === 1 ? '' : 's'}`;
-
 function count({ hosts }: Cluster): string {
   const followers = hosts.filter(({ fe }) => fe?.role === 'follower').length;
   const observers = hosts.filter(({ fe }) => fe?.role === 'observer').length;
@@ -85,9 +84,9 @@ function machines({ hosts, master_host }: Cluster): string {
     head,
     hosts.flatMap(host => {
       const place = [nameOf(host), markdown(host.labels.location ?? '')];
-      const role = `${host.fe?.role}${host.address === master_host ? ', founds' : ''}`;
+
       return [
-        ...(host.fe === null ? [] : [[...place, 'starrocks-fe', role, '', '', '', '', '']]),
+        ...(host.fe === null ? [] : [[...place, 'starrocks-fe', feRole(host, master_host), '', '', '', '', '']]),
         ...host.be.map(({ index, ports }) => [
           ...place,
           beName(index),
@@ -168,8 +167,7 @@ function movingProxy({ hosts }: Cluster): (ClientProxy & { readonly address: str
 
 /** Returns '' for a cluster without a proxy. */
 function proxyText({ hosts }: Cluster): string {
-  const proxies = hosts.flatMap(({ proxy }) => proxy ?? []);
-  const [first] = proxies;
+  const [first] = hosts.flatMap(({ proxy }) => proxy ?? []);
   if (first === undefined) return '';
   return `Applications connect to HAProxy, which knows the FEs that serve: ${first.hosts.map(host => code(hostPort(host, first.port))).join(' or ')} (MySQL), ${first.hosts.map(host => code(hostPort(host, first.http_port))).join(' or ')} (HTTP).
 

@@ -4,6 +4,9 @@ import type { Be, Host } from '../model/cluster.ts';
 /** The folder of StarRocks in its images. */
 export const ROOT = '/opt/starrocks';
 
+/** STARROCKS_HOME of a service, in its container. */
+export const homeOf = (kind: 'fe' | 'be'): string => `${ROOT}/${kind}`;
+
 /** Path in the container of a BE's own folder for spilled data. */
 export const SPILL = `${ROOT}/be/spill`;
 
@@ -25,15 +28,17 @@ export const storageSource = (be: Be, position: number): string =>
   be.storage[position]?.path ?? `./data/${beFolder(be.index)}/storage`;
 
 /** The copy of state/ is beside the data, so that a node still knows its cluster after the loss of the system disk. */
+export const stateBeside = (data: string): string => `${data}.state`;
+
 export const stateCopySource = (be: Be): string =>
-  be.storage[0]?.path == null ? `./data/${beFolder(be.index)}/state` : `${be.storage[0].path}.state`;
+  be.storage[0]?.path == null ? `./data/${beFolder(be.index)}/state` : stateBeside(be.storage[0].path);
 
 /** The folders of an FE on the machine, as Compose needs them. */
 export const feSources = ({
   folders: { fe_meta, fe_log },
 }: Host): Readonly<Record<'meta' | 'state' | 'log', string>> => ({
   meta: fe_meta ?? './data/fe/meta',
-  state: fe_meta === null ? './data/fe/state' : `${fe_meta}.state`,
+  state: fe_meta === null ? './data/fe/state' : stateBeside(fe_meta),
   log: fe_log ?? './log/fe',
 });
 

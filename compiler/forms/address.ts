@@ -1,5 +1,6 @@
-import { shortIpv6 } from '../contract/address.ts';
-import { isAddress, parseAddress } from '../rules/addresses.ts';
+import { isIpv4, shortIpv6, splitPort } from '../contract/address.ts';
+import { withoutZeros } from '../rules/address-slip.ts';
+import { isAddress } from '../rules/addresses.ts';
 import { definitions, keys } from '../schema/cluster-yaml.ts';
 
 /** Ports that a machine of the cluster has anyway, and that `SHOW BACKENDS` and others print behind its address. */
@@ -20,10 +21,10 @@ export function addressIn(text: string): string | undefined {
     .trim()
     .replace(/^["']+|["',;]+$/g, '')
     .replace(/:[\da-f]*:/i.test(text) ? /\/(\d{1,2}|1[0-2]\d)$/ : /\/\d{1,2}$/, '');
-  const [, host = '', inBrackets, port] = /^(?:http:\/\/)?(?:([\d.]+)|\[(.*)\])(?::(\d{1,5}))?\/?$/.exec(bare) ?? [];
+  const { host, port } = splitPort(bare.replaceAll(/^http:\/\/|\/$/g, ''));
   if (port !== undefined && !usual.has(Number(port))) return undefined;
-  const ipv6 = shortIpv6(inBrackets ?? bare);
+  const ipv6 = shortIpv6(/^\[.*\]$/.test(host) ? host.slice(1, -1) : bare);
   if (ipv6 !== undefined) return isAddress(ipv6) ? ipv6 : undefined;
-  const address = host.replaceAll(/(?<!\d)0+(?=\d)/g, '');
-  return parseAddress(address) === undefined ? undefined : address;
+  const address = withoutZeros(host);
+  return isIpv4(address) ? address : undefined;
 }

@@ -89,13 +89,7 @@ class Taking {
     const whole = typeof bare.value === 'string' ? bare.value.trim() : bare.source;
     // No property of a bucket ends like an entry of a list.
     const text = kind === 'volume' ? whole.replace(/[,;]+$/, '') : whole;
-    const clean: Clean | undefined = isConfReader(kind)
-      ? scalarOf(readConfValue(name, text, kind).clean)
-      : kind === 'variables'
-        ? readKind('variable', text, () => true)
-        : kind === 'addresses'
-          ? readKind('address', text, () => true)
-          : undefined;
+    const clean = cleanLine(name, text, kind);
     const isSame = clean === undefined || clean === text;
     return isSame && (text === bare.value || typeof bare.value !== 'string') ? bare : this.take(bare, clean ?? text);
   }
@@ -121,6 +115,13 @@ class Taking {
       this.taken.set(node.at.start, { at: node.at, clean: yamlText(clean) });
     return nodeOf(clean, node.at);
   }
+}
+
+function cleanLine(name: string, text: string, kind: string): Clean | undefined {
+  if (kind === 'variables') return readKind('variable', text);
+  if (kind === 'addresses') return readKind('address', text);
+  const { clean } = isConfReader(kind) ? readConfValue(name, text, kind) : {};
+  return clean === undefined ? undefined : scalarOf(clean);
 }
 
 /** A block behind `|` or `>` ends with a line break, which no single value has. */

@@ -1,6 +1,7 @@
 import { definitions } from '../schema/cluster-yaml.ts';
-import { resolve, type SchemaNode, typesOf } from '../schema/keys.ts';
+import { resolve, type SchemaNode, schemaOfKey, typesOf } from '../schema/keys.ts';
 import type { ScalarNode } from '../source/node.ts';
+import { FILE_START } from '../source/span.ts';
 import { readKind, withoutEdges } from './kinds.ts';
 
 /** A value of cluster.yaml as plain data. */
@@ -54,9 +55,13 @@ export const mayBeEmpty = (schema: SchemaNode): boolean =>
 
 /** Reads a text of another file as the value of a key. Returns undefined if the key does not take it. */
 export function textAs(text: string, reference: SchemaNode): Clean | undefined {
-  const node: ScalarNode = { kind: 'scalar', at: { start: 0, end: 0 }, value: text, source: text };
+  const node: ScalarNode = { kind: 'scalar', at: FILE_START, value: text, source: text };
   return cleanValue(node, reference) ?? (isClean(text, reference) ? text : undefined);
 }
+
+/** Returns the kind by which a key that takes a number is read. */
+export const kindOfNumber = ({ 'x-kind': kind, minimum }: SchemaNode): string =>
+  kind ?? (minimum === -1 ? 'limit' : 'whole');
 
 /** The schema's patterns of these kinds also match forms that are not clean, such as `4.1.08`. */
 const looselyDescribed: ReadonlySet<string> = new Set(['compact', 'image', 'location', 'server', 'version']);
@@ -68,15 +73,15 @@ function singleValue(value: string | number | boolean, text: string, schema: Sch
   const types = typesOf(schema);
   const accepts = (clean: string): boolean => isClean(clean, schema);
   // The schema has no pattern for addresses: their rule says more about what is wrong.
-  if (kind === 'address') return typeof value === 'string' ? (readKind(kind, text, () => true) ?? value) : undefined;
+  if (kind === 'address') return typeof value === 'string' ? (readKind(kind, text) ?? value) : undefined;
   if (isClean(value, schema) && !looselyDescribed.has(kind)) return value;
   if (types.includes('boolean')) {
-    const truth = readKind('truth', text, () => true);
+    const truth = readKind('truth', text);
     if (truth !== undefined) return types.includes('object') && truth === 'false' ? 'none' : truth === 'true';
   }
   if (types.includes('integer') || types.includes('number')) {
     const isNumber = (clean: string): boolean => isClean(Number(clean), schema);
-    const read = readKind(kind || (schema.minimum === -1 ? 'limit' : 'whole'), text, isNumber);
+    const read = readKind(kindOfNumber(schema), text, isNumber);
     if (read !== undefined) return Number(read);
     return types.includes('number') && /^\d*\.?\d+$/.test(withoutEdges(text)) && isNumber(withoutEdges(text))
       ? Number(withoutEdges(text))
@@ -88,18 +93,21 @@ function singleValue(value: string | number | boolean, text: string, schema: Sch
   if (typeof value === 'boolean' || (typeof value === 'number' && !numeric.has(kind))) return undefined;
   const read = readKind(kind, text, accepts);
   if (read !== undefined) return read;
-  const bare = kind === 'variable' ? text.trim() : withoutEdges(text);
+  const bare = withoutEdges(text, kind);
   return types.includes('string') && !types.includes('object') && schema.pattern !== undefined && accepts(bare)
     ? bare
     : undefined;
 }
+
+/** Words for `fe: follower`, as alternatives of a pattern. */
+export const FOLLOWER = 'yes|on|true|fe|frontend|voter';
 
 function wordIn(text: string, schema: SchemaNode): string | undefined {
   const word = withoutEdges(text).toLowerCase();
   const same = schema.enum?.find(one => one.toLowerCase() === word);
   if (same !== undefined || schema !== definitions.fe) return same;
   if (isNothing(word) || word === '0') return 'none';
-  return /^(yes|on|true|1|fe|frontend|voter)$/.test(word) ? 'follower' : undefined;
+  return word === '1' || FOLLOWER.split('|').includes(word) ? 'follower' : undefined;
 }
 
 /** Reads a list from one text, whose entries have blanks, commas or semicolons between them. */
@@ -127,7 +135,7 @@ function mappingIn(text: string, schema: SchemaNode): Clean | undefined {
   const [key = '', ...others] = required;
   const inner = properties[key];
   if (inner === undefined || others.length > 0 || key === 'address' || isNothing(text)) return undefined;
-  if (schema === definitions.storage.items) return folderIn(text, properties);
+  if (schema === definitions.storage.items) return folderIn(text, schema);
   const described = resolve(inner);
   const value = singleValue(text, text, described);
   return value === undefined || !isClean(value, described) || /^(yes|true|on|\d+)$/i.test(text.trim())
@@ -137,16 +145,16 @@ function mappingIn(text: string, schema: SchemaNode): Clean | undefined {
 
 function countIn(text: string, schema: SchemaNode): Clean | undefined {
   if (/^(yes|true|on)$/i.test(text.trim())) return {};
-  const count = Number(readKind('whole', text, () => true));
+  const count = Number(readKind('whole', text));
   return isClean(count, schema) ? { count } : undefined;
 }
 
 /** Reads a data folder as `storage_root_path` of a BE has it: `/disk1,medium:SSD`. */
-function folderIn(text: string, properties: Readonly<Record<string, SchemaNode>>): Clean | undefined {
+function folderIn(text: string, folder: SchemaNode): Clean | undefined {
   const [path = '', ...settings] = text.split(',').map(part => part.trim());
   const entries = [['path', path], ...settings.map(setting => setting.split(/\s*:\s*/))];
   const read = entries.map(([key = '', value = '']): [string, Clean | undefined] => {
-    const schema = Object.hasOwn(properties, key) ? properties[key] : undefined;
+    const schema = schemaOfKey(folder, key);
     return [key, schema === undefined ? undefined : singleValue(value, value, resolve(schema))];
   });
   const known = read.flatMap(([key, value]): [string, Clean][] => (value === undefined ? [] : [[key, value]]));

@@ -1,7 +1,7 @@
 import { renamedKeys } from '../rules/renamed-keys.ts';
-import { resolve, type SchemaNode, typesOf } from '../schema/keys.ts';
+import { isConfReader, type SchemaNode, typesOf } from '../schema/keys.ts';
 import { anyCase } from './amounts.ts';
-import { mayBeEmpty, NOTHING } from './clean-value.ts';
+import { FOLLOWER, kindOfNumber, mayBeEmpty, NOTHING } from './clean-value.ts';
 import { patternOf, withEdges } from './kinds.ts';
 
 type Json = Readonly<Record<string, unknown>>;
@@ -63,28 +63,25 @@ const text = (pattern?: string): Json => ({
   ...(pattern === undefined ? {} : { pattern: `${pattern}|[^ -~]` }),
 });
 
-const pasted: ReadonlySet<string> = new Set(['fe_conf', 'be_conf', 'environment', 'volume']);
-
 /** Allows a key such as `fe_conf:` alone, or above the lines of a pasted file. */
 const emptyOrPasted = ({ 'x-kind': kind = '' }: SchemaNode): Json =>
-  pasted.has(kind) ? { type: ['object', 'null', 'string'], pattern: '^$|[=:]' } : { type: ['object', 'null'] };
+  isConfReader(kind) || kind === 'environment'
+    ? { type: ['object', 'null', 'string'], pattern: '^$|[=:]' }
+    : { type: ['object', 'null'] };
 
 /** Returns a schema for each further form of a value. */
 function formsOf(node: SchemaNode): Json[] {
-  const { 'x-kind': kind = '', minimum } = resolve(node);
+  const { 'x-kind': kind = '' } = node;
   const types = typesOf(node);
   const isSingle = !types.includes('object') && !types.includes('array');
   const truth = types.includes('boolean') ? [text(patternOf('truth')), { type: 'integer', enum: [0, 1] }] : [];
   if (node.enum !== undefined)
     return [
-      text(withEdges(anyCase([...node.enum, 'yes|on|true|fe|frontend|voter|0|1', NOTHING].join('|')))),
+      text(withEdges(anyCase([...node.enum, FOLLOWER, '0|1', NOTHING].join('|')))),
       { type: ['boolean', 'integer'] },
     ];
   if (types.includes('integer') || types.includes('number'))
-    return [
-      text(patternOf(kind || (minimum === -1 ? 'limit' : 'whole'))),
-      ...(types.includes('number') ? [text(withEdges('[0-9.]+'))] : []),
-    ];
+    return [text(patternOf(kindOfNumber(node))), ...(types.includes('number') ? [text(withEdges('[0-9.]+'))] : [])];
   if (isSingle && node.pattern !== undefined) {
     const numbers = kind === 'share' ? [{ type: 'number', exclusiveMinimum: 0, exclusiveMaximum: 1 }] : [];
     const bytes = kind === 'share' || kind === 'size' ? [{ type: 'integer', minimum: 1_000_000 }] : [];

@@ -1,7 +1,7 @@
 import { readCluster } from '../read.ts';
 import { severalAddresses } from '../rules/address-slip.ts';
 import { asMeant } from '../source/as-meant.ts';
-import { type Edit, edited } from '../source/edit.ts';
+import { type Edit, editAt, edited, overlaid } from '../source/edit.ts';
 import { child, items, type Node } from '../source/node.ts';
 import { parse } from '../source/parse.ts';
 import type { Taken } from './clean-form.ts';
@@ -15,12 +15,9 @@ import type { Taken } from './clean-form.ts';
 export function formEdits(text: string, taken: readonly Taken[]): Edit[] {
   const { text: meant, placed } = asMeant(text);
   const { root } = parse(meant);
-  const machines = (root === null ? [] : machineEdits(meant, root)).map((one): Edit => {
-    const { start, end } = placed({ start: one.from, end: one.to });
-    return { from: start, to: end, text: one.text };
-  });
-  const others = taken.filter(({ at }) => !machines.some(({ from, to }) => from <= at.start && at.start < to));
-  return [...others.map(one => cleanEdit(text, one)), ...machines].toSorted((a, b) => a.from - b.from);
+  const machines = (root === null ? [] : machineEdits(meant, root)).map(one => editAt(one, placed));
+  const values = taken.map(one => cleanEdit(text, one));
+  return overlaid(values, machines);
 }
 
 /** Returns the text of cluster.yaml with every value in its clean form. */

@@ -1,4 +1,6 @@
 /** The forms in which people write a value of each kind. Whatever is clear is read as its clean form. */
+
+import { VARIABLE } from '../rules/secret-conf.ts';
 import { addressIn } from './address.ts';
 import { anyCase, durationPattern, milliseconds, sizeText } from './amounts.ts';
 
@@ -7,7 +9,6 @@ type Read = (groups: readonly string[], accepts: (text: string) => boolean) => s
 /** A pattern for the whole text, also for editors, and what such a text means. */
 type Form = readonly [pattern: string, read: Read];
 
-const variable = '[A-Z_][A-Z0-9_]*';
 const number = '([0-9]+(?:\\.[0-9]+)?)';
 
 const size: readonly Form[] = [
@@ -59,9 +60,9 @@ const kinds = {
   ],
   path: [['(?:file://)?(/.*)', ([path = '']) => path]],
   variable: [
-    [`\\$?(${variable})`, ([name = '']) => name],
-    [`\\$\\{(${variable})\\}`, ([name = '']) => name],
-    [`\\$\\{\\{ *(?:secrets|vars|env)\\.(${variable}) *\\}\\}`, ([name = '']) => name],
+    [`\\$?(${VARIABLE})`, ([name = '']) => name],
+    [`\\$\\{(${VARIABLE})\\}`, ([name = '']) => name],
+    [`\\$\\{\\{ *(?:secrets|vars|env)\\.(${VARIABLE}) *\\}\\}`, ([name = '']) => name],
   ],
   version: [
     [
@@ -121,7 +122,8 @@ const edges = (kind: string): readonly [before: string, behind: string] =>
   kind === 'variable' ? ['\\s*', '\\s*'] : ['[\\s"\']*', '[\\s"\',;]*'];
 
 /** Returns a text without what other formats leave around a value. */
-export const withoutEdges = (text: string): string => text.replaceAll(/^[\s"']+|[\s"',;]+$/g, '');
+export const withoutEdges = (text: string, kind = ''): string =>
+  kind === 'variable' ? text.trim() : text.replaceAll(/^[\s"']+|[\s"',;]+$/g, '');
 
 /** No value is longer, and a pattern takes long for a megabyte of blanks. */
 const longest = 1000;
@@ -131,9 +133,13 @@ const longest = 1000;
  * @param accepts tells whether the key takes a clean form
  * @returns the clean form, or undefined if the text is not clear
  */
-export function readKind(kind: string, text: string, accepts: (text: string) => boolean): string | undefined {
+export function readKind(
+  kind: string,
+  text: string,
+  accepts: (text: string) => boolean = () => true,
+): string | undefined {
   if (text.length > longest) return undefined;
-  const bare = kind === 'variable' ? text.trim() : withoutEdges(text);
+  const bare = withoutEdges(text, kind);
   for (const [pattern, read] of forms.get(kind) ?? []) {
     const form = compiled.get(pattern) ?? new RegExp(`^${pattern}$`);
     compiled.set(pattern, form);

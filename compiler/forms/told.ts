@@ -1,5 +1,6 @@
 import { visible } from '../diagnostics/visible.ts';
 import { nameCharacter } from '../source/character-name.ts';
+import { lineAt } from '../source/span.ts';
 import type { Taken } from './clean-form.ts';
 
 const COLUMNS = 80;
@@ -49,7 +50,7 @@ export function toldForms(taken: readonly Taken[], text: string): string | null 
   const [first] = taken;
   if (first === undefined) return null;
   const { at, clean } = first;
-  const begin = `line ${text.slice(0, at.start).split('\n').length}: read `;
+  const begin = `line ${lineAt(text, at.start)}: read `;
   const end = `${taken.length > 1 ? `, and ${taken.length - 1} more` : ''}; see \`npm run format\``;
   const width = COLUMNS - begin.length - ' as '.length - end.length;
   return `${begin}${bothForms(text.slice(at.start, at.end), clean, width).join(' as ')}${end}`;

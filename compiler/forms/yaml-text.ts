@@ -11,7 +11,7 @@ export function yamlText(value: Clean): string {
 }
 
 /** A number or a truth needs no quotes. */
-export const scalarOf = (text: string | undefined): Clean | undefined =>
+export const scalarOf = (text: string): Clean =>
   text === 'true' || text === 'false' ? text === 'true' : text === String(Number(text)) ? Number(text) : text;
 
 export const isList = (value: Clean): value is readonly Clean[] => Array.isArray(value);

@@ -1,3 +1,4 @@
+import { splitPort } from '../contract/address.ts';
 import { addressIn } from '../forms/address.ts';
 import { LOGIN_NAMES } from '../schema/misplaced.ts';
 import { groupRoles } from './group-roles.ts';
@@ -47,7 +48,7 @@ class Inventory {
   }
 
   private join(group: Group, written: string, keys: unknown): void {
-    const [, name = written, port] = /^([^:]+|\[.*:.*:.*\]):(\d+)$/.exec(written) ?? [];
+    const { host: name, port } = splitPort(written);
     const machine = this.machines.get(name) ?? { groups: new Set(), variables: [] };
     this.machines.set(name, machine);
     const own = isKeys(keys) || keys === '' ? keysOf(keys) : { 'its value': keys };

@@ -1,9 +1,12 @@
 import { stringify } from 'yaml';
+import { BE_PORT_KEYS } from '../emit/env-files.ts';
 import { type BePortName, bePortNames, defaultPort, type FePortName, fePortNames } from '../ports/names.ts';
 import { RECOMMENDED } from '../releases/release-table.ts';
+import { keys } from '../schema/cluster-yaml.ts';
 import { agreed, agreedNumber, type Claim, claims } from './agreement.ts';
 import { type Environment, environmentOf, sharedEnvironment } from './environment.ts';
 import { leftOut } from './left-out.ts';
+import { keysWithValues } from './mapping.ts';
 import { type EnvFile, readEnv } from './read-env.ts';
 
 interface TextFile {
@@ -48,20 +51,12 @@ const feKeys: Readonly<Record<FePortName, readonly [string, ...string[]]>> = {
   edit_log_port: ['EDIT_LOG_PORT', 'MASTER_FE_EDIT_LOG_PORT'],
 };
 
-const beKeys: Readonly<Record<BePortName, string>> = {
-  be_port: 'BE_PORT',
-  be_http_port: 'BE_HTTP_PORT',
-  heartbeat_service_port: 'HEARTBEAT_PORT',
-  brpc_port: 'BRPC_PORT',
-  starlet_port: 'STARLET_PORT',
-};
-
 /** Keys that any of the files may have; some repeat the value of another key. */
 const commonKeys = ['KAFKA_HOST', 'DEFAULT_REPLICATION_NUM', 'MASTER_HOST', 'MASTER_FE_HOST', 'CLUSTER', 'HOST_IP'];
 const usedKeys = {
   app: new Set([...commonKeys, 'LOCAL_HOST']),
   fe: new Set([...commonKeys, 'FE_INDEX', 'FE_ROLE', ...Object.values(feKeys).flat()]),
-  be: new Set([...commonKeys, 'BE_INDEX', 'FE_HOST', 'FE_QUERY_PORT', ...Object.values(beKeys)]),
+  be: new Set([...commonKeys, 'BE_INDEX', 'FE_HOST', 'FE_QUERY_PORT', ...Object.values(BE_PORT_KEYS)]),
 };
 
 const header = (version: string | null): string => `# yaml-language-server: $schema=./compiler/cluster.schema.json
@@ -87,21 +82,18 @@ export function importEnvFiles(hosts: readonly HostEnv[], version: string | null
   const name = agreed(claims(files, 'CLUSTER'), problems);
   const fePorts = portsOfFes(machines, problems);
   const addresses = addressesOf(machines, master, problems);
-  const defaults = {
-    ...(Object.keys(fePorts).length === 0 ? {} : { ports: fePorts }),
-    ...sharedEnvironments(machines),
-  };
+  const defaults = { ports: fePorts, ...sharedEnvironments(machines) };
   const entries = machines.map((machine, index) => entryOf(addresses[index] ?? '', machine, defaults, problems));
   if (problems.length > 0) return { text: null, problems: [...new Set(problems)] };
-  const cluster = {
+  const cluster = keysWithValues({
     cluster: name ?? 'starrocks',
     starrocks: { version: version ?? RECOMMENDED },
     master_host: master,
-    ...(replication === undefined || replication === 3 ? {} : { default_replication_num: replication }),
-    ...(kafka === undefined || kafka === '127.0.0.1' ? {} : { kafka_host: kafka }),
-    ...(Object.keys(defaults).length === 0 ? {} : { defaults }),
+    default_replication_num: replication === keys.default_replication_num.default ? undefined : replication,
+    kafka_host: kafka === keys.kafka_host.default ? undefined : kafka,
+    defaults: keysWithValues(defaults),
     hosts: entries,
-  };
+  });
   return {
     text: `${header(version)}${stringify(cluster, { aliasDuplicateObjects: false })}`,
     leftOut: machines.flatMap(({ app, fe, be, fe_env, be_env }) => [
@@ -202,15 +194,15 @@ function entryOf(
   const [first, ...more] = be;
   const ports = first === undefined ? {} : portsOfBe(first, problems);
   const others = more.map(file => ({ ports: { ...allDefaults(), ...portsOfBe(file, problems) } }));
-  const entry = {
+  const entry = keysWithValues({
     address,
-    ...(fe === null ? { fe: 'none' } : isObserver(fe, problems) ? { fe: 'observer' } : {}),
-    ...(first === undefined ? { be: 'none' } : {}),
-    ...(others.length === 0 ? {} : { be: { count: be.length, instances: [{}, ...others] } }),
-    ...(Object.keys(ports).length === 0 ? {} : { ports }),
-    ...(defaults.fe_env !== undefined || Object.keys(fe_env).length === 0 ? {} : { fe_env }),
-    ...(defaults.be_env !== undefined || Object.keys(be_env).length === 0 ? {} : { be_env }),
-  };
+    fe: fe === null ? 'none' : isObserver(fe, problems) ? 'observer' : undefined,
+    be:
+      first === undefined ? 'none' : others.length === 0 ? undefined : { count: be.length, instances: [{}, ...others] },
+    ports,
+    fe_env: defaults.fe_env === undefined ? fe_env : undefined,
+    be_env: defaults.be_env === undefined ? be_env : undefined,
+  });
   return Object.keys(entry).length === 1 ? address : entry;
 }
 
@@ -225,7 +217,7 @@ function isObserver({ file, values }: EnvFile, problems: string[]): boolean {
 function portsOfBe(file: EnvFile, problems: string[]): Partial<Record<BePortName, number>> {
   const ports: Partial<Record<BePortName, number>> = {};
   for (const name of bePortNames) {
-    const port = agreedNumber(claims([file], beKeys[name]), problems);
+    const port = agreedNumber(claims([file], BE_PORT_KEYS[name]), problems);
     if (port !== undefined && port !== defaultPort(name)) ports[name] = port;
   }
   return ports;

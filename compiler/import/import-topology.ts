@@ -1,10 +1,12 @@
 import { parseDocument, stringify } from 'yaml';
+import { plural } from '../diagnostics/counted.ts';
 import { textAs } from '../forms/clean-value.ts';
 import { defaultPort, fePortNames } from '../ports/names.ts';
 import { RECOMMENDED } from '../releases/release-table.ts';
 import { toolWithoutImport } from '../rules/other-tools.ts';
 import { definitions, keys } from '../schema/cluster-yaml.ts';
 import { parse } from '../source/parse.ts';
+import { lineAt } from '../source/span.ts';
 import { serversOfInventory } from './ansible-inventory.ts';
 import { grouped } from './grouped.ts';
 import { isIni, readIni } from './ini-inventory.ts';
@@ -58,8 +60,7 @@ function readYaml(text: string, out: string): Keys {
   if (tool !== undefined) throw new Unclear(`This is ${tool.name}, which \`import\` does not read. ${tool.hint}`);
   const document = parseDocument(text, { schema: 'failsafe', merge: true, prettyErrors: false });
   const [error] = document.errors;
-  if (error !== undefined)
-    throw new Unclear(`Line ${text.slice(0, error.pos[0]).split('\n').length} is not valid YAML: ${error.message}.`);
+  if (error !== undefined) throw new Unclear(`Line ${lineAt(text, error.pos[0])} is not valid YAML: ${error.message}.`);
   try {
     return keysOf(
       document.toJS({ reviver: (_, value) => (value === null || value === '~' || value === 'null' ? '' : value) }),
@@ -112,7 +113,7 @@ function fewerReplicas(servers: readonly Server[], ledger: Ledger): number | und
     ledger.note('The file names no BE. If the data is on object storage, describe it under `shared_data`.');
   if (size === 0 || size >= keys.default_replication_num.default) return undefined;
   ledger.note(
-    `\`default_replication_num\` is ${size}, because only ${size === 1 ? '1 machine has' : `${size} machines have`} a BE.`,
+    `\`default_replication_num\` is ${size}, because only ${plural(size, 'machine has', 'machines have')} a BE.`,
   );
   return size;
 }

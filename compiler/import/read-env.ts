@@ -24,7 +24,7 @@ const kinds: readonly (readonly [keys: RegExp, kind: string])[] = [
 /** Reads addresses and numbers as the compiler does, so that two forms of one value agree. */
 function clean(key: string, text: string): string {
   const kind = kinds.find(([keys]) => keys.test(key))?.[1];
-  return (kind === undefined ? undefined : readKind(kind, asAscii(text), () => true)) ?? text;
+  return (kind === undefined ? undefined : readKind(kind, asAscii(text))) ?? text;
 }
 
 /** Reads the signs around key and value as what they look like. The value itself may be in any language. */

@@ -1,9 +1,10 @@
+import { NOTICE } from '../emit/notice.ts';
 import type { Cluster } from '../model/cluster.ts';
 import { type AlertRule, alertRules } from './alert-rules.ts';
 import { backupRules } from './backup-rules.ts';
 import { series } from './promql.ts';
 
-const HEADER = `# Compiled from cluster.yaml: change that file and run \`npm run compile\`.
+const HEADER = `# ${NOTICE}
 # severity "critical": somebody must act now. "warning": today.
 `;
 

@@ -1,3 +1,4 @@
+import { NOTICE } from '../emit/notice.ts';
 import type { Panel } from './panels.ts';
 
 export interface Row {
@@ -11,7 +12,7 @@ interface Dashboard {
   /** Grafana's name for it, in its address: at most 40 letters, digits and hyphens. */
   readonly uid: string;
   readonly title: string;
-  readonly description: string;
+
   readonly rows: readonly Row[];
   /** A variable that chooses among the values of a label. */
   readonly choice?: { readonly name: string; readonly label: string; readonly values: string };
@@ -24,11 +25,11 @@ const SOURCE = { type: 'prometheus', uid: '${source}' };
 const COLUMNS = 24;
 
 /** Returns a dashboard as JSON that Grafana imports or provisions. It takes its data from any Prometheus there. */
-export function dashboard({ uid, title, description, rows, choice, link }: Dashboard): string {
+export function dashboard({ uid, title, rows, choice, link }: Dashboard): string {
   const value = {
     uid,
     title,
-    description,
+    description: NOTICE,
     tags: ['starrocks'],
     schemaVersion: 39,
     editable: true,

@@ -16,7 +16,7 @@ export function nodes({ name }: Cluster): string {
   return dashboard({
     uid: uids.nodes,
     title: `StarRocks ${name}: nodes`,
-    description: 'Compiled from cluster.yaml: change that file and run `npm run compile`.',
+
     link: { title: 'Is it well?', uid: uids.overview },
     choice: { name: 'host', label: 'Host', values: `label_values(${all('up')}, host)` },
     rows: [

@@ -25,7 +25,7 @@ export function overview({ name, backup }: Cluster): string {
   return dashboard({
     uid: uids.overview,
     title: `StarRocks ${name}: is it well?`,
-    description: 'Compiled from cluster.yaml: change that file and run `npm run compile`.',
+
     link: { title: 'Nodes', uid: uids.nodes },
     rows: [
       {

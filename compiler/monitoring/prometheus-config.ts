@@ -1,3 +1,4 @@
+import { NOTICE } from '../emit/notice.ts';
 import type { Cluster } from '../model/cluster.ts';
 
 const BY_HAND = `# To try it: prometheus --config.file=prometheus.yml
@@ -9,7 +10,7 @@ const BY_HAND = `# To try it: prometheus --config.file=prometheus.yml
  * @param alertmanager host and port of the one that the deploy runs; null in monitoring/
  */
 export const prometheusConfig = ({ name, backup }: Cluster, alertmanager: string | null): string =>
-  `# Compiled from cluster.yaml: change that file and run \`npm run compile\`.
+  `# ${NOTICE}
 ${alertmanager === null ? BY_HAND : ''}global:
   evaluation_interval: 15s
 

@@ -1,8 +1,9 @@
 import { hostPort } from '../contract/address.ts';
+import { NOTICE } from '../emit/notice.ts';
 import { beName } from '../emit/service-folders.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
 
-const HEADER = `# Compiled from cluster.yaml: change that file and run \`npm run compile\`.
+const HEADER = `# ${NOTICE}
 # Every FE and BE, for file_sd_configs. Prometheus reads the file again whenever it changes.
 `;
 

@@ -1,8 +1,9 @@
-import type { MountedFile } from '#compiler/emit/mounted-file.ts';
 import { bracketed, hostPort } from '../contract/address.ts';
 import type { MonitoringKind, ToolName } from '../contract/cluster-json.ts';
 import { TOOL_DATA } from '../contract/tool-data.ts';
-import { type ComposeService, common, logAndLabels, volumesOf } from '../emit/compose.ts';
+import { type ComposeService, confined, logAndLabels, volumesOf } from '../emit/compose.ts';
+import { type MountedFile, mountedFile, textsAmong } from '../emit/mounted-file.ts';
+import { NOTICE } from '../emit/notice.ts';
 import type { Cluster, ContainerFile, Host, Monitoring } from '../model/cluster.ts';
 import { alerts } from './alerts.ts';
 import { nodes } from './nodes.ts';
@@ -23,12 +24,7 @@ export function toolServices({ address, monitoring }: Host): (readonly [ToolName
 }
 
 const shared = (kind: MonitoringKind): ComposeService => ({
-  ...common(toolName(kind), kind.toUpperCase()),
-  // Docker makes the data folder, so it belongs to root. Root may do nothing here but read and write files.
-  user: 'root',
-  cap_drop: ['ALL'],
-  cap_add: ['DAC_OVERRIDE'],
-  security_opt: ['no-new-privileges:true'],
+  ...confined(kind),
   // If the machine runs out of memory, the kernel kills these first, and not StarRocks.
   oom_score_adj: 1000,
   restart: 'unless-stopped',
@@ -122,33 +118,25 @@ const PROVISIONING = '/etc/grafana/provisioning';
 export function toolFiles(cluster: Cluster, { address, monitoring }: Host): MountedFile[] {
   if (monitoring === null) return [];
   const { ports } = monitoring;
-  const file = (path: string, text: string, ...readers: MonitoringKind[]): MountedFile => ({
-    path,
-    text,
-    mode: '0644',
-    services: readers.map(toolName),
-  });
+
   return [
-    file('conf/prometheus/prometheus.yml', prometheusConfig(cluster, hostPort(address, ports.alertmanager))),
-    file('conf/prometheus/targets.yml', targets(cluster)),
-    file('conf/prometheus/alerts.yml', alerts(cluster)),
-    ...alertmanagerFiles(monitoring).flatMap(({ source, text }) =>
-      text === null ? [] : [file(source.slice('./'.length), text, 'alertmanager')],
-    ),
-    file(
+    mountedFile('conf/prometheus/prometheus.yml', prometheusConfig(cluster, hostPort(address, ports.alertmanager))),
+    mountedFile('conf/prometheus/targets.yml', targets(cluster)),
+    mountedFile('conf/prometheus/alerts.yml', alerts(cluster)),
+    ...textsAmong(alertmanagerFiles(monitoring), 'starrocks-alertmanager'),
+    mountedFile(
       'conf/grafana/datasources/prometheus.yml',
       dataSource(`http://${hostPort(address, ports.prometheus)}`),
-      'grafana',
+      'starrocks-grafana',
     ),
-    file('conf/grafana/dashboards/starrocks.yml', PROVIDER, 'grafana'),
-    file('conf/grafana/dashboards/overview.json', overview(cluster)),
-    file('conf/grafana/dashboards/nodes.json', nodes(cluster)),
+    mountedFile('conf/grafana/dashboards/starrocks.yml', PROVIDER, 'starrocks-grafana'),
+    mountedFile('conf/grafana/dashboards/overview.json', overview(cluster)),
+    mountedFile('conf/grafana/dashboards/nodes.json', nodes(cluster)),
   ];
 }
 
-const HEADER = '# Compiled from cluster.yaml: change that file and run `npm run compile`.\n';
-
-const dataSource = (url: string): string => `${HEADER}apiVersion: 1
+const dataSource = (url: string): string => `# ${NOTICE}
+apiVersion: 1
 datasources:
   - name: Prometheus
     type: prometheus
@@ -158,7 +146,8 @@ datasources:
     jsonData: { timeInterval: 15s }
 `;
 
-const PROVIDER = `${HEADER}apiVersion: 1
+const PROVIDER = `# ${NOTICE}
+apiVersion: 1
 providers:
   - name: StarRocks
     type: file

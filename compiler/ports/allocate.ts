@@ -1,6 +1,7 @@
 import type { BeIndex, BePorts, FePorts } from '../contract/cluster-json.ts';
 import { capital } from '../diagnostics/capital.ts';
 import type { Finding } from '../diagnostics/finding.ts';
+import { uniqueBy } from '../diagnostics/unique.ts';
 import type { Placed, Span } from '../source/span.ts';
 import { isClientPort } from './client-ports.ts';
 import { type BePortName, beLabel, bePortNames, defaultPort, type FePortName, fePortNames } from './names.ts';
@@ -88,13 +89,8 @@ function collisionsOfFes(fe: readonly FeClaim[], { address, at }: HostRequest): 
 }
 
 /** Keeps the first of several equal findings, because a port in `defaults` causes the same collision on every host. */
-function distinct(findings: readonly Finding[]): Finding[] {
-  const said = new Set<string>();
-  return findings.filter(({ code, at, message }) => {
-    const key = `${code} ${at.start} ${message.replace(/^On \S+ /, '')}`;
-    return !said.has(key) && said.add(key);
-  });
-}
+const distinct = (findings: readonly Finding[]): Finding[] =>
+  uniqueBy(findings, ({ code, at, message }) => `${code} ${at.start} ${message.replace(/^On \S+ /, '')}`);
 
 function allocateHost(
   host: HostRequest,

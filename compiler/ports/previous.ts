@@ -1,3 +1,4 @@
+import { field, listAt } from '../contract/any-json.ts';
 import type { BeIndex, BePorts, FePorts } from '../contract/cluster-json.ts';
 import { type BePortName, bePortNames, fePortNames } from './names.ts';
 
@@ -17,9 +18,9 @@ export const beKey = (address: string, index: BeIndex): string => `${address}/${
  */
 export function readAllocations(previous: unknown, tried = false): Allocations {
   const be = new Map<string, Partial<BePorts>>();
-  for (const host of list(field(previous, 'hosts'))) {
+  for (const host of listAt(previous, 'hosts')) {
     const address = field(host, 'address');
-    const services = list(field(host, 'be'));
+    const services = listAt(host, 'be');
     if (tried && services.length < 2) continue;
     for (const service of services) {
       const index = field(service, 'index');
@@ -41,11 +42,3 @@ function portsOf<Name extends keyof FePorts | BePortName>(
   }
   return ports;
 }
-
-function field(value: unknown, name: string): unknown {
-  return typeof value === 'object' && value !== null && Object.hasOwn(value, name)
-    ? (value as Record<string, unknown>)[name]
-    : undefined;
-}
-
-const list = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : []);

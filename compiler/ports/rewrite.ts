@@ -1,4 +1,4 @@
-import { isMap, isScalar, isSeq, type Node, type Pair, parseDocument, type YAMLMap, type YAMLSeq } from 'yaml';
+import { isMap, isPair, isScalar, isSeq, type Node, type Pair, parseDocument, type YAMLMap, type YAMLSeq } from 'yaml';
 import type { BeIndex, BePorts, FePorts } from '../contract/cluster-json.ts';
 import { oldNameOf } from '../rules/renamed-keys.ts';
 import { type Edit, edited } from '../source/edit.ts';
@@ -156,8 +156,6 @@ function insertFlow(collection: YAMLMap | YAMLSeq, written: readonly string[], t
   return { from: at, to: at, text: comma ? ` ${written.join(', ')},` : `, ${written.join(', ')}` };
 }
 
-const isPair = (item: unknown): item is Pair => typeof item === 'object' && item !== null && 'key' in item;
-
 /** Inserts new lines below the line that holds `end`, so that a comment on that line stays there. */
 function insertLines(end: number, column: number, written: readonly string[], text: string): Edit {
   const newline = text.includes('\r\n') ? '\r\n' : '\n';
@@ -207,8 +205,3 @@ const flowEntries = (tree: { readonly [key: string]: Tree }): string =>
   Object.entries(tree)
     .map(([key, value]) => `${key}: ${flow(value)}`)
     .join(', ');
-
-/**
- * Applies the edits from the end of the file to its beginning, so that the offsets stay valid. Of two insertions at one
- * place, the first found, which is the deeper one, comes first in the text.
- */

@@ -1,10 +1,10 @@
-import { compareReleases, isAtLeast, seriesOf } from './order.ts';
+import { compareReleases, isAtLeast, knownSeries, seriesOf } from './order.ts';
 import { lowestWayBack } from './path.ts';
 import { SERIES } from './release-table.ts';
 
 /** Returns a sentence about a newer patch of the same series, or about the end of the series, or nothing. */
 export function patchAdvice(release: string): string[] {
-  const series = SERIES.find(one => one.name === seriesOf(release));
+  const series = knownSeries(release);
   if (series === undefined) return [];
   const newer = compareReleases(release, series.newest) < 0;
   if (series.maintained) {
@@ -25,7 +25,7 @@ export function patchAdvice(release: string): string[] {
 export function wayBackAdvice(from: string, to: string): string | null {
   const lowest = lowestWayBack(from, to);
   if (lowest === null) return null;
-  const newest = SERIES.find(one => one.name === seriesOf(from))?.newest;
+  const newest = knownSeries(from)?.newest;
   const known = newest !== undefined && isAtLeast(newest, lowest);
   const first = known
     ? `Upgrade to ${lowest} or a later release of ${seriesOf(from)} first`

@@ -1,12 +1,15 @@
 import names from './conf-names.json' with { type: 'json' };
-import feDefaults from './fe-defaults.json' with { type: 'json' };
+import { everyDefault, FE_KEYS } from './fe-default.ts';
+
+/** The keys of cluster.yaml that hold the lines of a conf file. */
+export type ConfFile = 'fe_conf' | 'be_conf';
 
 /**
  * Every key that fe.conf and be.conf have had since 3.3, and every variable of SQL sessions (Config.java, config.h and
  * SessionVariable.java, up to 4.2). Patch releases bring new keys, so a name that is missing here may still be right.
  */
-export const confNames: Readonly<Record<'fe_conf' | 'be_conf', ReadonlySet<string>>> = {
-  fe_conf: new Set([...Object.keys(feDefaults), ...names.fe]),
+export const confNames: Readonly<Record<ConfFile, ReadonlySet<string>>> = {
+  fe_conf: new Set([...FE_KEYS, ...names.fe]),
   be_conf: new Set([...names.be_numbers, ...names.be_others]),
 };
 
@@ -31,9 +34,9 @@ const ofBe = { numbers: new Set(names.be_numbers), others: new Set(names.be_othe
  * Returns the kind of a key's values, or undefined if every text is one, or nobody knows. Sources: the defaults of an FE,
  * and the types and names in config.h.
  */
-export function confKind(file: 'fe_conf' | 'be_conf', name: string): ConfKind | undefined {
+export function confKind(file: ConfFile, name: string): ConfKind | undefined {
   if (file === 'fe_conf') {
-    const byDefault = Object.hasOwn(feDefaults, name) && !texts.has(name) ? defaultsOf(name) : [];
+    const byDefault = texts.has(name) ? [] : everyDefault(name);
     return byDefault.length === 0 ? undefined : feKinds.find(([, form]) => byDefault.every(one => form.test(one)))?.[0];
   }
   if (ofBe.numbers.has(name)) return /(?<!^starlet_.*)_(percent|num|count|bytes|port)$/.test(name) ? 'whole' : 'number';
@@ -46,9 +49,3 @@ const ofJavaInt: ReadonlySet<string> = new Set(names.fe_int);
 
 /** Returns the largest whole number that an FE reads for a key, by the column `Type` of real FEs of 4.1 and 4.2. */
 export const largestOfFe = (name: string): bigint => (ofJavaInt.has(name) ? 2n ** 31n : 2n ** 63n) - 1n;
-
-const defaultsOf = (name: string): string[] => {
-  const table: Readonly<Record<string, string | Readonly<Record<string, string>>>> = feDefaults;
-  const written = table[name] ?? '';
-  return typeof written === 'string' ? [written] : Object.values(written);
-};

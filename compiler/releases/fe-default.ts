@@ -9,8 +9,18 @@ import { SERIES } from './release-table.ts';
  */
 const table: Readonly<Record<string, string | Readonly<Record<string, string>>>> = defaults;
 
+export const FE_KEYS: readonly string[] = Object.keys(table);
+
+const entryOf = (name: string) => (Object.hasOwn(table, name) ? table[name] : undefined);
+
+/** Returns the defaults that a key has had in any series; none for a key that is not known. */
+export function everyDefault(name: string): string[] {
+  const known = entryOf(name) ?? {};
+  return typeof known === 'string' ? [known] : Object.values(known);
+}
+
 /** Tells whether an FE that nobody has told otherwise derives the value from its machine. */
-export const isDerived = (name: string): boolean => Object.hasOwn(table, name) && table[name] === '*';
+export const isDerived = (name: string): boolean => entryOf(name) === '*';
 
 /** The only series whose source nobody has read: a default that is new in 4.1 may be new in 4.0 already. */
 const UNREAD = '4.0';
@@ -31,7 +41,7 @@ export function feDefault(name: string, release: string): string | null {
 }
 
 function defaultOf(name: string, release: string): string | null {
-  const known = Object.hasOwn(table, name) ? table[name] : undefined;
+  const known = entryOf(name);
   if (known === undefined || known === '*') return null;
   if (typeof known === 'string') return known;
   const changes = SERIES.filter(series => known[series.name] !== undefined);

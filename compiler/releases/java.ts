@@ -1,11 +1,10 @@
 import { nearest } from '../diagnostics/nearest.ts';
 import options from './jvm-options.json' with { type: 'json' };
-import { seriesOf } from './order.ts';
+import { knownSeries } from './order.ts';
 import { SERIES } from './release-table.ts';
 
 /** Returns the major version of the JDK in the images of a release. A series newer than the table has the newest. */
-export const javaOf = (release: string): number =>
-  (SERIES.find(({ name }) => name === seriesOf(release)) ?? SERIES.at(-1))?.java ?? 0;
+export const javaOf = (release: string): number => (knownSeries(release) ?? SERIES.at(-1))?.java ?? 0;
 
 /**
  * How a JVM takes an option. `-`: it refuses it. `d`, `e`: only behind the option that unlocks diagnostic or

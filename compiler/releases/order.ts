@@ -1,9 +1,14 @@
+import { SERIES, type Series } from './release-table.ts';
+
 /** Returns `3.3.18` for `3.3.18-0fee310`, the form in StarRocks' rows. A release candidate keeps its name. */
 export const releaseOf = (version: string): string => version.replace(/-[0-9a-f]{7,}$/, '');
 
 /** Returns the release in an image's tag, or null for a digest alone or a custom tag. */
 export const releaseOfImage = (image: string): string | null =>
   /:(\d+\.\d+\.\d+(?:-rc\d+)?)(?:[-@]|$)/.exec(image)?.[1] ?? null;
+
+/** Tells whether a text begins with the three numbers by which releases are compared. */
+export const isRelease = (text: string): boolean => /^\d+\.\d+\.\d+/.test(text);
 
 type Numbers = readonly [major: number, minor: number, patch: number, candidate: number];
 
@@ -27,3 +32,7 @@ export const isAtLeast = (release: string, lowest: string): boolean => compareRe
 
 /** Returns `4.1` for `4.1.8`. */
 export const seriesOf = (release: string): string => release.split('.').slice(0, 2).join('.');
+
+/** Returns what the table knows about the series of a release; undefined for a newer series. */
+export const knownSeries = (release: string): Series | undefined =>
+  SERIES.find(({ name }) => name === seriesOf(release));

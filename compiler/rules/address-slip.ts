@@ -1,8 +1,8 @@
-import { shortIpv6 } from '../contract/address.ts';
+import { isIpv4, shortIpv6 } from '../contract/address.ts';
 
-/** An IPv4 address: four numbers up to 255. */
+/** A number up to 255. */
 const part = '(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
-const address = new RegExp(`^${part}(?:\\.${part}){3}$`);
+
 const leading = `(${part}\\.${part}\\.${part}\\.)`;
 
 /** With all that may stand around an address. */
@@ -27,8 +27,11 @@ export function severalAddresses(text: string): readonly string[] | undefined {
   const [, same = '', last = ''] = ends.exec(text) ?? [];
   const listed = last.split(/\D+/).map(end => `${same}${end}`);
   const all = same === '' ? text.split(/[\s,;]+/).filter(one => one !== '') : listed;
-  return all.length > 1 && all.every(one => address.test(one) || shortIpv6(one) === one) ? all : undefined;
+  return all.length > 1 && all.every(one => isIpv4(one) || shortIpv6(one) === one) ? all : undefined;
 }
+
+/** Returns `192.168.1.10` for `192.168.001.010`. */
+export const withoutZeros = (text: string): string => text.replaceAll(/(?<!\d)0+(?=\d)/g, '');
 
 /**
  * Finds the address behind a typing or copying mistake.
@@ -37,7 +40,7 @@ export function severalAddresses(text: string): readonly string[] | undefined {
 export function meantAddress(text: string): { slip: string; address: string } | undefined {
   if (text.length > longest) return undefined;
   const slips: readonly (readonly [slip: string, mended: string])[] = [
-    ['has zeros in front, with which programs read another address', text.replaceAll(/(?<!\d)0+(?=\d)/g, '')],
+    ['has zeros in front, with which programs read another address', withoutZeros(text)],
     ['has letters that look like digits', text.replaceAll(/[oO]/g, '0').replaceAll(/[lI|]/g, '1')],
     ['is followed by a comment that lacks its blank or its `#`', text.replace(/\s*(#|\/\/|\().*$/, '')],
     ['has a blank in it', text.replaceAll(/\s+/g, '')],
@@ -48,6 +51,6 @@ export function meantAddress(text: string): { slip: string; address: string } | 
     ['contains a user name', text.replace(/^[\w.-]+@/, '')],
     ['is a URL', text.replace(/^\w+:\/\/([^/:@]+)(?::\d+)?(?:\/.*)?$/, '$1')],
   ];
-  const found = slips.find(([, mended]) => mended !== text && address.test(mended));
+  const found = slips.find(([, mended]) => mended !== text && isIpv4(mended));
   return found === undefined ? undefined : { slip: found[0], address: found[1] };
 }

@@ -1,4 +1,4 @@
-import { isHostName, isIpv6, isName, shortIpv6 } from '../contract/address.ts';
+import { isHostName, isIpv4, isIpv6, isName, parseIpv4, shortIpv6, splitPort } from '../contract/address.ts';
 import type { Finding } from '../diagnostics/finding.ts';
 import type { Placed, Span } from '../source/span.ts';
 import { meantAddress, severalAddresses } from './address-slip.ts';
@@ -20,15 +20,6 @@ export function checkAddresses(draft: Draft): Finding[] {
   ];
 }
 
-/** Returns the four numbers of an IPv4 address, or undefined for any other form, such as one with leading zeros. */
-export function parseAddress(text: string): readonly [number, number, number, number] | undefined {
-  const parts = text.split('.');
-  if (parts.length !== 4 || !parts.every(part => /^(0|[1-9]\d{0,2})$/.test(part) && Number(part) <= 255))
-    return undefined;
-  const [a = 0, b = 0, c = 0, d = 0] = parts.map(Number);
-  return [a, b, c, d];
-}
-
 /** The resolver reads such a text as numbers, or as the machine that asks, whatever the machines are called. */
 const noMachine = /(^|\.)(\d+|0x[0-9a-f]*|localhost)$/i;
 
@@ -48,7 +39,7 @@ const WITHOUT_PORT = 'Write the address alone; the SSH port goes into `ssh: { po
 
 /** Whether this is how one machine can call another: by its IPv4 address, the short form of its IPv6 address, or its name. */
 export const isAddress = (text: string): boolean =>
-  parseAddress(text) !== undefined ||
+  isIpv4(text) ||
   (shortIpv6(text) === text && !UNUSABLE.some(([start]) => start.test(text))) ||
   (isHostName(text) &&
     !noMachine.test(text) &&
@@ -63,17 +54,15 @@ export const areKnown = (hosts: readonly DraftHost[]): boolean =>
 export const areCounted = (hosts: readonly DraftHost[]): boolean =>
   hosts.every(({ address }) => address === undefined || severalAddresses(address.value) === undefined);
 
-export const isLoopback = (text: string): boolean => parseAddress(text)?.[0] === 127;
+export const isLoopback = (text: string): boolean => parseIpv4(text)?.[0] === 127;
 
 /** Refuses a server of digits and dots that is no address: `192.168.1` and `192.168.001.012` name other machines. */
 export const checkServer = (server: Placed<string> | undefined): Finding[] =>
-  server !== undefined && /^[\d.]+$/.test(server.value) && parseAddress(server.value) === undefined
-    ? refuseAddress(server)
-    : [];
+  server !== undefined && /^[\d.]+$/.test(server.value) && !isIpv4(server.value) ? refuseAddress(server) : [];
 
 /** Refuses everything that cannot be the address or the name of a machine. */
 export function refuseAddress({ value, at }: Placed<string>): Finding[] {
-  const parsed = parseAddress(value);
+  const parsed = parseIpv4(value);
   if (parsed !== undefined) return reserved(parsed, value, at);
   if (isAddress(value)) return [];
   const finding = (code: Finding['code'], message: string, hint: string): Finding[] => [{ code, at, message, hint }];
@@ -127,19 +116,15 @@ function reserved([a, , , d]: readonly [number, number, number, number], value: 
               : undefined;
   if (why === undefined) return [];
   return [
-    {
-      code: 'E_ADDRESS_RESERVED',
-      at,
-      message: `\`${value}\` ${why}, not the address of a machine.`,
-      hint: REACHED,
-    },
+    { code: 'E_ADDRESS_RESERVED', at, message: `\`${value}\` ${why}, not the address of a machine.`, hint: REACHED },
   ];
 }
 
 /** Explains a text that looks like an IPv6 address, and is not the short form of one that a machine can have. */
 function notOneIpv6(value: string, at: Span): Finding[] {
-  const [, bare = '', port] = /^\[?([^%/\]]*)[^\]]*(?:\](:\d+)?)?$/.exec(value) ?? [];
-  const short = shortIpv6(bare);
+  const { host, port } = splitPort(value);
+  // A zone or the prefix of a network may follow the address.
+  const short = shortIpv6(host.replaceAll(/^\[|[%/].*|\]$/g, ''));
   const refuse = (code: Finding['code'], why: string, hint: string): Finding[] => [
     { code, at, message: `\`${value.slice(0, 60)}\` ${why}.`, hint },
   ];
@@ -220,7 +205,7 @@ function duplicates(addresses: readonly Placed<string>[]): Finding[] {
 }
 
 function loopbackAmongOthers(addresses: readonly Placed<string>[]): Finding[] {
-  const valid = addresses.filter(({ value }) => parseAddress(value) !== undefined);
+  const valid = addresses.filter(({ value }) => isIpv4(value));
   const loopback = valid.filter(({ value }) => isLoopback(value));
   if (loopback.length === 0 || loopback.length === valid.length) return [];
   return loopback.map(({ value, at }) => ({

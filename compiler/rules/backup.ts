@@ -2,7 +2,7 @@ import type { Backups } from '../contract/cluster-json.ts';
 import type { Finding } from '../diagnostics/finding.ts';
 import { keys } from '../schema/cluster-yaml.ts';
 import { settle } from '../schema/settings.ts';
-import { checkBucketLines, hasLine, NOWHERE } from './bucket.ts';
+import { checkBucketLines, hasKeys, isPlaced, NOWHERE } from './bucket.ts';
 import type { Draft } from './draft.ts';
 
 export function backupOf({ backup }: Draft): Backups | null {
@@ -15,14 +15,12 @@ export function checkBackup({ backup }: Draft): Finding[] {
   if (backup?.location === undefined) return [];
   const { at } = backup.location;
   const refuse = (message: string, hint: string): Finding[] => [{ code: 'E_BACKUP', at, message, hint }];
-  const isPlaced = hasLine(backup, 'aws.s3.region') || hasLine(backup, 'aws.s3.endpoint');
-  const hasKeys = ['aws.s3.access_key', 'aws.s3.secret_key'].every(key =>
-    backup.secrets.some(({ name }) => name === key),
-  );
+  // This program takes the keys from the run, so those in `properties` do not count.
+  const secrets = { ...backup, properties: [] };
   return [
     ...checkBucketLines(backup, 'A backup'),
-    ...(isPlaced ? [] : refuse(...NOWHERE)),
-    ...(hasKeys
+    ...(isPlaced(backup) ? [] : refuse(...NOWHERE)),
+    ...(hasKeys(secrets)
       ? []
       : refuse(
           'A backup needs the keys of its bucket, because this program writes there too.',

@@ -15,6 +15,12 @@ interface BucketLines {
 export const hasLine = ({ properties, secrets }: BucketLines, name: string): boolean =>
   [...properties, ...secrets].some(line => line.name === name);
 
+export const isPlaced = (bucket: BucketLines): boolean =>
+  hasLine(bucket, 'aws.s3.region') || hasLine(bucket, 'aws.s3.endpoint');
+
+export const hasKeys = (bucket: BucketLines): boolean =>
+  hasLine(bucket, 'aws.s3.access_key') && hasLine(bucket, 'aws.s3.secret_key');
+
 /** Message and hint for a bucket of which nobody knows where it is. */
 export const NOWHERE = [
   'The bucket has neither a region nor an endpoint.',

@@ -1,4 +1,5 @@
 import type { Finding } from '../diagnostics/finding.ts';
+import { uniqueBy } from '../diagnostics/unique.ts';
 import { checkAddresses } from './addresses.ts';
 import { checkBackup } from './backup.ts';
 import { checkClientPorts } from './client-ports.ts';
@@ -73,7 +74,8 @@ const rules: readonly ((draft: Draft) => Finding[])[] = [
  * @param schemaFindings the findings of the schema for the same file
  */
 export function checkRules(draft: Draft, schemaFindings: readonly Finding[]): Finding[] {
-  const byRules = distinct(rules.flatMap(rule => rule(draft)));
+  const all = rules.flatMap(rule => rule(draft));
+  const byRules = uniqueBy(all, one => `${one.code} ${placeKey(one)}`);
   const byCharacters = elsewhere(checkCharacters(draft), byRules);
   const found = [...byRules, ...byCharacters];
   return [...found, ...elsewhere(schemaFindings, found)];
@@ -83,16 +85,6 @@ export function checkRules(draft: Draft, schemaFindings: readonly Finding[]): Fi
 function elsewhere(findings: readonly Finding[], known: readonly Finding[]): Finding[] {
   const places = new Set(known.filter(({ code }) => code.startsWith('E_')).map(placeKey));
   return findings.filter(finding => !places.has(placeKey(finding)));
-}
-
-/** Keeps the first of several equal findings, because a mistake in `defaults` is a mistake on every host. */
-function distinct(findings: readonly Finding[]): Finding[] {
-  const byKey = new Map<string, Finding>();
-  for (const finding of findings) {
-    const key = `${finding.code} ${placeKey(finding)}`;
-    if (!byKey.has(key)) byKey.set(key, finding);
-  }
-  return [...byKey.values()];
 }
 
 const placeKey = ({ at }: Finding): string => `${at.start}-${at.end}`;

@@ -1,4 +1,5 @@
 import type { Finding } from '../diagnostics/finding.ts';
+import { uniqueBy } from '../diagnostics/unique.ts';
 import { CLIENT_PORTS, isClientPort } from '../ports/client-ports.ts';
 import { bePortNames, fePortNames } from '../ports/names.ts';
 import { definitions } from '../schema/cluster-yaml.ts';
@@ -23,7 +24,7 @@ export function checkClientPorts({ fe_ports, hosts, monitoring, clients }: Draft
     ),
   );
   // All hosts have the ports of `defaults`.
-  const once = [...new Map(wrong.map(port => [port[1].at.start, port])).values()];
+  const once = uniqueBy(wrong, ([, port]) => port.at.start);
   const [first] = once;
   if (first === undefined) return [];
   const names = [...new Set(once.map(([name, { value }]) => `\`${name}\` ${value}`))];

@@ -1,11 +1,10 @@
 import type { Finding } from '../diagnostics/finding.ts';
 import { nearest } from '../diagnostics/nearest.ts';
-import { confNames, sessionVariables } from '../releases/conf-names.ts';
+import { uniqueBy } from '../diagnostics/unique.ts';
+import { type ConfFile, confNames, sessionVariables } from '../releases/conf-names.ts';
 import type { Lines } from '../schema/settings.ts';
 import { isCompiled, refuseKey } from './conf.ts';
 import type { Draft } from './draft.ts';
-
-type ConfFile = keyof typeof confNames;
 
 /** Warns of lines that belong elsewhere or are misspelt: StarRocks ignores every key that it does not know. */
 export const checkConfNames = ({ hosts }: Draft): Finding[] => [
@@ -14,7 +13,7 @@ export const checkConfNames = ({ hosts }: Draft): Finding[] => [
 ];
 
 /** All hosts have the lines of `defaults`, and a search for the right spelling takes time. */
-const once = (lines: Lines): Lines => [...new Map(lines.map(line => [line.key.start, line])).values()];
+const once = (lines: Lines): Lines => uniqueBy(lines, line => line.key.start);
 
 const checkLines = (lines: Lines, file: ConfFile): Finding[] =>
   lines.flatMap(({ name, key }): Finding[] => {

@@ -1,11 +1,12 @@
 import type { Finding } from '../diagnostics/finding.ts';
+import { optionsIn } from '../emit/conf.ts';
+import { homeOf } from '../emit/service-folders.ts';
 import { isFeDefault } from '../releases/fe-default.ts';
 import type { Lines } from '../schema/settings.ts';
 import { text } from '../source/node.ts';
-import { isCompiled } from './conf.ts';
-import { containerFiles, takesFile } from './container-files.ts';
+import { isCompiled, LONGEST_VALUE } from './conf.ts';
+import { confFolder, containerFiles, takesFile } from './container-files.ts';
 import type { Draft } from './draft.ts';
-import { javaOptions } from './java-options.ts';
 
 type Kind = 'fe' | 'be';
 
@@ -28,13 +29,13 @@ export const checkJavaPaths = ({ hosts }: Draft): Finding[] =>
       const written = host[`${kind}_java_options`];
       if (written === undefined || (kind === 'fe' ? host.fe === null : host.be.length === 0)) return [];
       const isThere = pathsOf(host[`${kind}_files`], kind);
-      const paths = javaOptions(written).flatMap(option => readByJava.exec(option)?.[1] ?? []);
+      const paths = optionsIn(written.value).flatMap(option => readByJava.exec(option)?.[1] ?? []);
       const missing = [...new Set(paths)].filter(path => !isThere(path));
       if (missing.length === 0) return [];
       const entries = missing.map(path => entryFor(path, kind));
       const message = `\`${kind}_java_options\` names ${missing.map(path => `\`${path}\``).join(' and ')}, which the container does not have.`;
       const hint = entries.includes(undefined)
-        ? `Name a file in \`/opt/starrocks/${kind}/conf\`, and bring it there with \`${kind}_files\`.`
+        ? `Name a file in \`${confFolder(kind)}\`, and bring it there with \`${kind}_files\`.`
         : `Bring it from the machine: \`${kind}_files: { ${entries.join(', ')} }\`.`;
       return [{ code: 'W_CONF_PATH', at: written.at, message, hint }];
     }),
@@ -58,9 +59,9 @@ function checkLines(lines: Lines, files: Lines, kind: Kind): Finding[] {
   return lines.flatMap(({ name, value }): Finding[] => {
     const written = text(value);
     // `checkConf` refuses longer ones.
-    if (written === undefined || written.value.length > 1024) return [];
+    if (written === undefined || written.value.length > LONGEST_VALUE) return [];
     const paths = written.value
-      .replaceAll('${STARROCKS_HOME}', `/opt/starrocks/${kind}`)
+      .replaceAll('${STARROCKS_HOME}', homeOf(kind))
       // In the images, this is a link to the folder of the BE.
       .replaceAll('/opt/starrocks/cn/', '/opt/starrocks/be/')
       .split(/[;,]/);
@@ -79,7 +80,7 @@ function checkLines(lines: Lines, files: Lines, kind: Kind): Finding[] {
 
 /** Returns the entry of `fe_files` or `be_files` that brings a path into the container, or undefined if none may. */
 function entryFor(missing: string, kind: Kind): string | undefined {
-  const beside = `/opt/starrocks/${kind}/conf/`;
+  const beside = `${confFolder(kind)}/`;
   const [key, source] = missing.startsWith(beside)
     ? [missing.slice(beside.length), '/path/on/the/machine']
     : [missing, missing];
@@ -101,5 +102,5 @@ const ofImage = /^\/(usr|lib|lib64|bin|tmp|dev|proc|etc\/ssl)(\/|$)/;
 /** Mounted folders of a service, and what its image has. */
 const ofStarRocks = (kind: Kind): RegExp =>
   new RegExp(
-    `^/opt/starrocks/${kind}/(${kind === 'fe' ? 'meta|log|plugins|webroot|small_files|temp_dir|caches|spark_launcher_log' : 'storage(-\\d+)?|log|www'}|lib|bin|conf/(${kind}\\.conf|core-site\\.xml|hadoop_env\\.sh|udf_security\\.policy|log4j2\\.properties))(/|$)`,
+    `^${homeOf(kind)}/(${kind === 'fe' ? 'meta|log|plugins|webroot|small_files|temp_dir|caches|spark_launcher_log' : 'storage(-\\d+)?|log|www'}|lib|bin|conf/(${kind}\\.conf|core-site\\.xml|hadoop_env\\.sh|udf_security\\.policy|log4j2\\.properties))(/|$)`,
   );

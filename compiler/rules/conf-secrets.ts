@@ -3,7 +3,7 @@ import type { Lines } from '../schema/settings.ts';
 import { text } from '../source/node.ts';
 import type { Draft } from './draft.ts';
 import { CHANGE_IT } from './password.ts';
-import { isVariable, ofConf, ofEnvironment, variableFor } from './secret-conf.ts';
+import { isKeyOfAws, isVariable, ofConf, ofEnvironment, variableFor } from './secret-conf.ts';
 
 /** Returns the environment variable of the container that holds the value. */
 const variableOf = (name: string): string => (isVariable(name) ? name : `SECRET_${name.toUpperCase()}`);
@@ -41,13 +41,13 @@ export const checkSecrets = (secrets: Lines, conf: Lines, file: string): Finding
       return [{ code: 'E_DUPLICATE_KEY', at: key, message, hint: 'Delete that line.', related }];
     }
     const variable = text(value)?.value;
-    const isOfAws = /^(AKIA|ASIA)[A-Z0-9]{16}$/.test(variable ?? '');
+    const isOfAws = isKeyOfAws(variable ?? '');
     if (variable !== undefined && isKeyItself(variable) && !isOfAws) {
       const message = `\`${name}\` names an environment variable, but the name looks like the secret itself.`;
       const hint = `If it is, write \`${name}: ${variableFor(name)}\`, and change the secret if it was ever committed.`;
       return [{ code: 'W_PASSWORD_NAME', at: value.at, message, hint }];
     }
-    if (variable === undefined || (/^[A-Z_][A-Z0-9_]*$/.test(variable) && !isOfAws)) return [];
+    if (variable === undefined || (isVariable(variable) && !isOfAws)) return [];
     return [
       {
         code: 'E_PASSWORD',

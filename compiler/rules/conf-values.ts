@@ -1,21 +1,19 @@
-import type { Finding } from '../diagnostics/finding.ts';
+import type { Finding, Reason } from '../diagnostics/finding.ts';
 import { milliseconds } from '../forms/amounts.ts';
 import { readKind } from '../forms/kinds.ts';
 import { type ConfKind, confKind, largestOfFe } from '../releases/conf-names.ts';
 import type { ConfReader } from '../schema/keys.ts';
-import { type Lines, linesText } from '../schema/settings.ts';
-import { isCompiled } from './conf.ts';
+import { type Lines, valueText } from '../schema/settings.ts';
+import { isCompiled, LONGEST_VALUE } from './conf.ts';
 import type { Draft } from './draft.ts';
 import { parseSize } from './size.ts';
 import { truthWord } from './truth-word.ts';
-
-type Line = Lines[number];
 
 /** How StarRocks reads a value: undefined for both if as people do. */
 export interface ConfValue {
   /** The text that StarRocks reads as the person means it. */
   readonly clean?: string;
-  readonly wrong?: { readonly message: string; readonly hint: string };
+  readonly wrong?: Reason;
 }
 
 /** Refuses values that StarRocks reads in another way than people, or with which a node does not start. */
@@ -25,10 +23,9 @@ export const checkConfValues = ({ hosts, shared_data }: Draft): Finding[] => [
 ];
 
 const check = (lines: Lines, reader: ConfReader): Finding[] =>
-  lines.flatMap((line: Line) => {
-    const { wrong } =
-      line.value.kind === 'scalar' ? readConfValue(line.name, linesText([line])[line.name] ?? '', reader) : {};
-    return wrong === undefined ? [] : [{ code: 'E_TYPE', at: line.value.at, ...wrong }];
+  lines.flatMap(({ name, value }) => {
+    const { wrong } = readConfValue(name, valueText(value), reader);
+    return wrong === undefined ? [] : [{ code: 'E_TYPE', at: value.at, ...wrong }];
   });
 
 /** Other rules check the form of these. */
@@ -37,7 +34,7 @@ const checked = /(_port|log_roll_(num|size_mb))$/;
 /** @param name the key, which says of which kind its value is */
 export function readConfValue(name: string, text: string, reader: ConfReader): ConfValue {
   // `checkConf` refuses longer ones.
-  if (text === '' || text.length > 1024 || text.includes('${') || isCompiled(name)) return {};
+  if (text === '' || text.length > LONGEST_VALUE || text.includes('${') || isCompiled(name)) return {};
   const kind = kindOf(name, reader);
   if (kind === undefined || kind === 'truth') return readTruth(name, text, reader, kind === 'truth');
   // An integer of a BE takes no fraction, and what counts time is one.
@@ -69,7 +66,7 @@ function kindOf(name: string, reader: ConfReader): ConfKind | undefined {
  * @param isKnown the key takes only true and false; others may mean something else by `1`
  */
 function readTruth(name: string, text: string, reader: ConfReader, isKnown: boolean): ConfValue {
-  const known = isKnown ? readKind('truth', text, () => true) : undefined;
+  const known = isKnown ? readKind('truth', text) : undefined;
   const meant = known === undefined ? truthWord(text) : known === 'true';
   const isRead = reader === 'be_conf' ? /^(true|false|1|0)$/i.test(text) : /^true$/i.test(text) || meant === false;
   if (isRead || (meant === undefined && !isKnown)) return {};
@@ -112,7 +109,7 @@ function numberIn(text: string, kind: keyof typeof forms, name: string): string 
   const whole = readKind('whole', text, isRead);
   if (whole !== undefined) return whole;
   const [, bytesOfUnit = Number.NaN] = sizes.find(([end]) => end.test(name)) ?? [];
-  const amount = (parseSize(readKind('size', text, () => true) ?? '') ?? Number.NaN) / bytesOfUnit;
+  const amount = (bytesIn(text) ?? Number.NaN) / bytesOfUnit;
   if (Number.isInteger(amount)) return String(amount);
   const [, unit = 0] = times.find(([end]) => end.test(name)) ?? [];
   const count = unit === 0 ? Number.NaN : (milliseconds(text) ?? Number.NaN) / unit;
@@ -123,8 +120,10 @@ function numberIn(text: string, kind: keyof typeof forms, name: string): string 
   return isRead(String(percent)) ? String(percent) : undefined;
 }
 
+const bytesIn = (text: string): number | undefined => parseSize(readKind('size', text) ?? '');
+
 function hintFor(text: string, kind: keyof typeof forms): string {
   if (kind === 'memory') return 'For example `50G`.';
-  const bytes = parseSize(readKind('size', text, () => true) ?? '');
+  const bytes = bytesIn(text);
   return bytes === undefined ? `Write ${forms[kind].what}.` : `Write ${bytes}, if it counts bytes.`;
 }

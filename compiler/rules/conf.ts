@@ -1,5 +1,7 @@
-import type { Finding } from '../diagnostics/finding.ts';
+import type { Finding, Reason } from '../diagnostics/finding.ts';
 import { nearest } from '../diagnostics/nearest.ts';
+import { bePortNames, fePortNames } from '../ports/names.ts';
+import type { ConfFile } from '../releases/conf-names.ts';
 import { isAtLeast } from '../releases/order.ts';
 import { type Lines, linesText } from '../schema/settings.ts';
 import type { Node } from '../source/node.ts';
@@ -14,17 +16,10 @@ import { truthWord } from './truth-word.ts';
 /** Keys that the compiler writes itself, each with the hint for the user. */
 const owned: ReadonlyMap<string, string> = new Map(
   Object.entries({
-    http_port: 'Write it under `defaults.ports`.',
-    rpc_port: 'Write it under `defaults.ports`.',
-    query_port: 'Write it under `defaults.ports`.',
-    edit_log_port: 'Write it under `defaults.ports`.',
-    be_port: 'Write it under `ports`.',
+    ...Object.fromEntries(fePortNames.map(name => [name, 'Write it under `defaults.ports`.'])),
+    ...Object.fromEntries(bePortNames.map(name => [name, 'Write it under `ports`.'])),
     thrift_port: 'Write `be_port` under `cn.ports`.',
-    be_http_port: 'Write it under `ports`.',
     webserver_port: 'Write `be_http_port` under `ports`.',
-    heartbeat_service_port: 'Write it under `ports`.',
-    brpc_port: 'Write it under `ports`.',
-    starlet_port: 'Write it under `ports`.',
     storage_root_path: 'Write the folders under `be.storage`.',
     mem_limit: 'Write it as `be.mem_limit`.',
     default_replication_num: 'Write it at the top level of the file.',
@@ -37,11 +32,12 @@ const owned: ReadonlyMap<string, string> = new Map(
     plugin_dir: 'Plugins lie in `deploy_dir`: delete the line.',
     spill_local_storage_dir: 'Write the folder on the machine as `folders.be_spill`.',
     sys_log_dir: 'Write the folder on the machine as `folders.fe_log` or `folders.be_log`.',
-    audit_log_dir: 'Write the folder of all logs on the machine as `folders.fe_log`.',
-    dump_log_dir: 'Write the folder of all logs on the machine as `folders.fe_log`.',
-    internal_log_dir: 'Write the folder of all logs on the machine as `folders.fe_log`.',
-    big_query_log_dir: 'Write the folder of all logs on the machine as `folders.fe_log`.',
-    profile_log_dir: 'Write the folder of all logs on the machine as `folders.fe_log`.',
+    ...Object.fromEntries(
+      ['audit', 'dump', 'internal', 'big_query', 'profile'].map(log => [
+        `${log}_log_dir`,
+        'Write the folder of all logs on the machine as `folders.fe_log`.',
+      ]),
+    ),
     sys_log_to_console: "The container's log shows fe.log already: delete the line.",
   }),
 );
@@ -84,7 +80,7 @@ const locksOut: ReadonlyMap<string, Reason> = new Map(
   }),
 );
 
-type ConfFile = 'fe_conf' | 'be_conf';
+const kindOf = (file: string): 'fe' | 'be' => (file === 'fe_conf' ? 'fe' : 'be');
 
 interface Gone {
   /** The first series that ignores the key. */
@@ -121,7 +117,10 @@ const ignored: Readonly<Record<ConfFile, Readonly<Record<string, Gone>>>> = {
 
 // StarRocks passes upper-case lines through the shell's `eval`, so they are commands, not settings.
 const confKey = /^[a-z][a-z0-9_]*$/;
-const confValue = /^[\x20-\x7e]{0,1024}$/;
+
+/** Characters of a value. */
+export const LONGEST_VALUE = 1024;
+const confValue = new RegExp(`^[ -~]{1,${LONGEST_VALUE}}$`);
 
 export function checkConf({ hosts, shared_data, starrocks: { version } }: Draft): Finding[] {
   const release = version?.value ?? '';
@@ -150,11 +149,6 @@ interface Context {
   readonly isShared: boolean;
 }
 
-interface Reason {
-  readonly message: string;
-  readonly hint: string;
-}
-
 /** Returns the lines of a user for the conf file, without those that the compiler writes anyway. */
 export const ownConfText = (conf: Lines): Record<string, string> =>
   linesText(conf.filter(({ name, value }) => !isOwnPlace(name, value)));
@@ -164,7 +158,7 @@ function checkLines(lines: Lines, context: Context): Finding[] {
   return lines.flatMap(({ name, key, value }): Finding[] => {
     if (isOwnPlace(name, value)) return [];
     const written = value.kind === 'scalar' ? String(value.value) : '';
-    const reason = refusePlace(name, written, file) ?? refuseKey(name, file) ?? refuseLockOut(name, value, lines);
+    const reason = refusePlace(name, written, file) ?? refuseKey(name, file) ?? refuseLockOut(name, written, lines);
     if (reason === undefined) return [...checkValue(name, value, file), ...withoutEffect(name, key, file, release)];
     // The line must go, so advice about its value would lead nowhere.
     return [{ code: 'E_CONF_KEY', at: key, ...reason, hint: hintByValue(name, written, context) ?? reason.hint }];
@@ -181,20 +175,20 @@ function checkValue(name: string, value: Node, file: ConfFile): Finding[] {
     return refuse(
       'E_CHARACTER',
       `StarRocks would look for \`${variable}\` among its environment variables, and not start without it.`,
-      `Keep the whole value in a variable of the run: \`${file.replace('conf', 'secrets')}: { ${name}: ${name.toUpperCase()} }\`.`,
+      `Keep the whole value in a variable of the run: \`${kindOf(file)}_secrets: { ${name}: ${name.toUpperCase()} }\`.`,
     );
   if (value.value === '') return refuse('E_TYPE', `\`${name}\` is empty.`, 'Write a value, or delete the line.');
   if (isPlain(value.value)) return [];
   return refuse(
     'E_CHARACTER',
     `StarRocks would not read the value of \`${name}\` as it is written.`,
-    'Write one line of at most 1024 ASCII characters that has no blanks at its ends and does not begin with `#`.',
+    `Write one line of at most ${LONGEST_VALUE} ASCII characters that has no blanks at its ends and does not begin with \`#\`.`,
   );
 }
 
 /** Returns the hint for a refused key whose value decides what to write instead. */
 function hintByValue(name: string, written: string, { file, release, host, isShared }: Context): string | undefined {
-  const kind = file === 'fe_conf' ? 'fe' : 'be';
+  const kind = kindOf(file);
   if (name === 'run_mode' && file === 'fe_conf' && !isShared && asksForSharedData(host.fe_conf))
     return `${writeSharedData(host)} That replaces this line, and those about the storage.`;
   if (name === 'LOG_DIR' && /^\/[\w./-]+$/.test(written))
@@ -206,7 +200,7 @@ const isJavaLine = (name: string): boolean => /^JAVA_OPTS(_|$)/.test(name);
 
 /** Returns the key of cluster.yaml for the folder on the machine, or undefined if there is none. */
 function keyOfFolder(name: string, file: ConfFile): string | undefined {
-  if (name.endsWith('_log_dir')) return `folders.${file === 'fe_conf' ? 'fe' : 'be'}_log`;
+  if (name.endsWith('_log_dir')) return `folders.${kindOf(file)}_log`;
   return /`((?:folders|be)\.\w+)`/.exec(owned.get(name) ?? '')?.[1];
 }
 
@@ -222,8 +216,7 @@ function refusePlace(name: string, place: string, file: ConfFile): Reason | unde
 }
 
 /** Allows what is meant as false, the default of each of these keys, because it locks nobody out. */
-function refuseLockOut(name: string, value: Node, lines: Lines): Reason | undefined {
-  const written = value.kind === 'scalar' ? String(value.value) : '';
+function refuseLockOut(name: string, written: string, lines: Lines): Reason | undefined {
   if (written === '0' || truthWord(written) === false) return undefined;
   // The deploy and the scripts in the containers speak TLS where an FE insists on it.
   const speaksTls = name === 'ssl_force_secure_transport' && lines.some(line => line.name === 'ssl_keystore_location');
@@ -244,10 +237,12 @@ function withoutEffect(name: string, at: Span, file: ConfFile, release: string):
 }
 
 export const isPlain = (value: string): boolean =>
-  confValue.test(value) && value === value.trim() && !/^[#!]/.test(value) && value !== '';
+  confValue.test(value) && value === value.trim() && !/^[#!]/.test(value);
 
 export function refuseKey(name: string, file: string): Reason | undefined {
-  const hint = owned.get(name);
+  const hint = isJavaLine(name)
+    ? `Write the heap of an FE as \`resources.fe_heap\`, and other options as \`${kindOf(file)}_java_options\`.`
+    : owned.get(name);
   if (hint !== undefined)
     return { message: `\`${name}\` is written by the compiler and cannot be set in \`${file}\`.`, hint };
   if (recovery.includes(name)) {
@@ -257,11 +252,7 @@ export function refuseKey(name: string, file: string): Reason | undefined {
     };
   }
   if (confKey.test(name)) return undefined;
-  if (isJavaLine(name))
-    return {
-      message: `\`${name}\` is written by the compiler and cannot be set in \`${file}\`.`,
-      hint: `Write the heap of an FE as \`resources.fe_heap\`, and other options as \`${file === 'fe_conf' ? 'fe' : 'be'}_java_options\`.`,
-    };
+
   const near = nearest(name.toLowerCase(), [...owned.keys()]);
   return {
     message: `\`${name}\` is not a key of a conf file: StarRocks runs upper-case lines as shell commands.`,
@@ -274,5 +265,5 @@ function insteadOf(name: string, file: string): string {
   if (!/^[A-Z][A-Z0-9_]*$/.test(name)) return 'A key holds lower-case letters, digits and `_`.';
   if (name === 'JAVA_HOME') return 'Delete the line: the image has its own Java.';
   if (isReserved(name)) return 'Delete the line: the container has its own value.';
-  return `If it is an environment variable, write it under \`${file === 'fe_conf' ? 'fe' : 'be'}_env\`.`;
+  return `If it is an environment variable, write it under \`${kindOf(file)}_env\`.`;
 }

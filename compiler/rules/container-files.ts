@@ -1,4 +1,5 @@
-import type { Finding } from '../diagnostics/finding.ts';
+import type { Finding, Reason } from '../diagnostics/finding.ts';
+import { homeOf } from '../emit/service-folders.ts';
 import type { ContainerFile } from '../model/cluster.ts';
 import type { Lines } from '../schema/settings.ts';
 import { text } from '../source/node.ts';
@@ -7,10 +8,9 @@ import { hasSecret, inGit } from './secret-conf.ts';
 
 type Kind = 'fe' | 'be' | 'alertmanager';
 
-const home = (kind: Kind): string => `/opt/starrocks/${kind}`;
-
 /** The folder of the program's own configuration in its container. */
-const confFolder = (kind: Kind): string => (kind === 'alertmanager' ? '/etc/alertmanager' : `${home(kind)}/conf`);
+export const confFolder = (kind: Kind): string =>
+  kind === 'alertmanager' ? '/etc/alertmanager' : `${homeOf(kind)}/conf`;
 
 /** Returns the place in the container of an entry: a path, or a name beside the conf file. */
 const targetOf = (name: string, kind: Kind): string => (name.startsWith('/') ? name : `${confFolder(kind)}/${name}`);
@@ -34,11 +34,6 @@ export const checkContainerFiles = ({ hosts }: Draft): Finding[] =>
 /** Tells whether `fe_files` or `be_files` takes a file or folder of the machine for a path in the container. */
 export const takesFile = (kind: Kind, target: string, source: string): boolean =>
   reasonAgainst(target, kind) === undefined && isPath(source) && wrongContent(source, target) === undefined;
-
-interface Reason {
-  readonly message: string;
-  readonly hint: string;
-}
 
 /** Refuses names and values that cannot become a file of the container, and warns of secrets. */
 export const checkEntries = (entries: Lines, kind: Kind): Finding[] =>
@@ -66,11 +61,11 @@ function reasonAgainst(name: string, kind: Kind): Reason | undefined {
       hint: 'Write for example `hdfs-site.xml` or `/etc/krb5.conf`.',
     };
   const target = targetOf(name, kind);
-  if (target === `${home(kind)}/conf/${kind}.conf`)
+  if (target === `${confFolder(kind)}/${kind}.conf`)
     return { message: `\`${kind}.conf\` is written by the compiler.`, hint: `Write its lines under \`${kind}_conf\`.` };
   if (target === '/etc/hosts')
     return { message: 'Docker writes `/etc/hosts` of a container.', hint: 'Write the names under `extra_hosts`.' };
-  const beside = target.startsWith(`${home(kind)}/conf/`);
+  const beside = target.startsWith(`${confFolder(kind)}/`);
   if (beside || !taken.test(target)) return undefined;
   return {
     message: `\`${name}\` would cover what StarRocks or the compiler has there.`,

@@ -1,8 +1,8 @@
 import type { BeIndex, FeRole } from '../contract/cluster-json.ts';
 import { BE, CLUSTER, definitions, FE_PORTS, type HOST, keys, OWN } from '../schema/cluster-yaml.ts';
-import { first, type Lines, linesOf, merged, type Read, read } from '../schema/settings.ts';
+import { first, type Lines, linesOf, merged, type Nodes, type Read, read } from '../schema/settings.ts';
 import { child, items, type Node, text, truth } from '../source/node.ts';
-import type { Placed, Span } from '../source/span.ts';
+import { FILE_START, type Placed, type Span } from '../source/span.ts';
 
 /**
  * cluster.yaml as the rules read it: with the defaults merged into each host, and with the place of every value. A
@@ -43,6 +43,9 @@ export interface DraftHost extends Read<typeof HOST> {
   readonly be: readonly DraftBe[];
 }
 
+/** Begins a sentence about a host: `On 192.168.1.10, `. */
+export const onHost = ({ address }: DraftHost): string => (address === undefined ? '' : `On ${address.value}, `);
+
 /** The BEs that hold data. */
 export const storingBes = ({ be }: DraftHost): DraftBe[] => be.filter(({ index }) => index !== 'cn');
 
@@ -71,7 +74,7 @@ export function draftOf(root: Node): Draft {
   const monitoring = child(root, 'monitoring');
   const clients = child(root, 'clients');
   const defaults = child(root, 'defaults');
-  const hostsKey = (root.kind === 'map' ? root.entries.get('hosts')?.key : undefined) ?? { start: 0, end: 0 };
+  const hostsKey = (root.kind === 'map' ? root.entries.get('hosts')?.key : undefined) ?? FILE_START;
   return {
     ...values,
     root,
@@ -116,8 +119,6 @@ function hostOf(entry: Node, defaults: Node | undefined, isShared: boolean): Dra
     ...withComputeNode(bes, both('cn'), { conf, at, byDefault: isShared }),
   };
 }
-
-type Nodes = readonly (Node | undefined)[];
 
 function roleOf(value: string | undefined): FeRole | null {
   if (value === 'none') return null;

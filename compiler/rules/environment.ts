@@ -1,15 +1,10 @@
-import type { Finding } from '../diagnostics/finding.ts';
+import type { Finding, Reason } from '../diagnostics/finding.ts';
 import type { Lines } from '../schema/settings.ts';
 import type { Draft } from './draft.ts';
 import { checkSecretNames, ofEnvironment } from './secret-conf.ts';
 
 /** The keys of cluster.yaml that hold environment variables. */
 type Owner = `${'fe' | 'be'}_${'env' | 'secrets'}`;
-
-interface Reason {
-  readonly message: string;
-  readonly hint: string;
-}
 
 /** Variables of the env files that the entrypoints read: they replace those of the container. */
 const compiled: ReadonlySet<string> = new Set([
@@ -24,14 +19,15 @@ const compiled: ReadonlySet<string> = new Set([
 const replaced = /^(STARROCKS_(HOME|ROOT)|DORIS_HOME|LOG_DIR|PID_DIR|UDF_RUNTIME_DIR|DATE)$/;
 const javaOptions = /^(JAVA_OPTS(_FOR_JDK_\w+)?|LIBHDFS_OPTS)$/;
 const heap = /^FE_(ENABLE_AUTO_JVM_XMX_DETECT|JVM_XMX_PERCENTAGE)$/;
-const ofJvm = /^(JAVA_TOOL_OPTIONS|JDK_JAVA_OPTIONS|_JAVA_OPTIONS)$/;
+
+/** Every JVM reads options from these variables too. */
+export const isReadByJvm = (name: string): boolean => /^(JAVA_TOOL_OPTIONS|JDK_JAVA_OPTIONS|_JAVA_OPTIONS)$/.test(name);
+
 /** Variables that only the entrypoints of StarRocks' images read, which are for Kubernetes. */
 const ofOtherEntrypoints = /^(HOST_TYPE|FE_SERVICE_NAME|CONFIGMAP_MOUNT_PATH|LOG_CONSOLE|POD_\w+)$/;
 
-const deleteIt = 'Delete the line.';
-
 function reasonAgainst(name: string, owner: Owner): Reason | undefined {
-  const refuse = (message: string, hint = deleteIt): Reason => ({ message: `\`${name}\` ${message}`, hint });
+  const refuse = (message: string, hint = 'Delete the line.'): Reason => ({ message: `\`${name}\` ${message}`, hint });
   if (!/^[A-Za-z_][A-Za-z0-9_]*$/.test(name))
     return refuse('is not the name of an environment variable.', 'A name holds letters, digits and `_`.');
   if (compiled.has(name)) return refuse(`is written by the compiler and cannot be set in \`${owner}\`.`);
@@ -44,8 +40,8 @@ function reasonAgainst(name: string, owner: Owner): Reason | undefined {
   if (replaced.test(name)) return refuse("is set by StarRocks' own start scripts.");
   if (ofOtherEntrypoints.test(name)) return refuse("is read only by the entrypoints of StarRocks' images.");
   if (name === 'MYSQL_PWD')
-    return refuse("is root's password, which no machine needs: the deploy registers the nodes.", deleteIt);
-  if (owner.endsWith('secrets') && ofJvm.test(name))
+    return refuse("is root's password, which no machine needs: the deploy registers the nodes.");
+  if (owner.endsWith('secrets') && isReadByJvm(name))
     return refuse('would be in the log: every JVM prints it when it starts.');
   if (name === 'PATH') return refuse('would hide the programs of the image.');
   return undefined;

@@ -1,10 +1,11 @@
 import { isName } from '../contract/address.ts';
 import type { BeIndex } from '../contract/cluster-json.ts';
 import type { Finding } from '../diagnostics/finding.ts';
+import { stateBeside } from '../emit/service-folders.ts';
 import { beLabel } from '../ports/names.ts';
 import type { Placed, Span } from '../source/span.ts';
 import { isLoopback } from './addresses.ts';
-import type { Draft, DraftHost } from './draft.ts';
+import { type Draft, type DraftHost, onHost } from './draft.ts';
 import { sizeOf } from './size.ts';
 
 type FolderName = keyof DraftHost['folders'];
@@ -69,7 +70,7 @@ function checkHost(host: DraftHost, sandbox: boolean): Finding[] {
       const owner = beLabel(index);
       findings.push(...claim(taken, { folder: path.value, owner, at: path.at }, host));
       // The BE keeps its state in a folder beside its first data folder, on the same disk.
-      if (position === 0) taken.push({ folder: `${path.value}.state`, owner: `the state of ${owner}`, at: path.at });
+      if (position === 0) taken.push({ folder: stateBeside(path.value), owner: `the state of ${owner}`, at: path.at });
     }
   }
   return [...findings, ...ownFolders(host).flatMap(folder => checkOwn(folder, { host, taken, sandbox }))];
@@ -81,25 +82,23 @@ interface OwnFolder extends Taken {
 
 /** Returns the folders that `folders` gives to the services of a host. */
 function ownFolders({ folders, fe, be }: DraftHost): OwnFolder[] {
-  const { fe_meta, fe_log } = fe === null ? {} : folders;
-  const one = (name: FolderName, owner: string, { value, at }: Placed<string>, suffix = ''): OwnFolder => ({
-    ...{ name, owner, at },
-    folder: `${value}${suffix}`,
-  });
-  const ofBes = (['be_log', 'be_spill'] as const).flatMap(name => {
-    const folder = folders[name];
-    if (folder === undefined) return [];
-    return be.map(({ index }) =>
-      one(name, beLabel(index), { ...folder, value: folderOfInstance(folder.value, index) ?? '' }),
-    );
-  });
-  return [
-    ...(fe_meta === undefined
-      ? []
-      : [one('fe_meta', 'the FE', fe_meta), one('fe_meta', 'the state of the FE', fe_meta, '.state')]),
-    ...(fe_log === undefined ? [] : [one('fe_log', 'the FE', fe_log)]),
-    ...ofBes,
+  const one = (
+    name: FolderName,
+    owner: string,
+    folderOf = (written: string): string | null => written,
+  ): OwnFolder[] => {
+    const written = folders[name];
+    return written === undefined ? [] : [{ name, owner, at: written.at, folder: folderOf(written.value) ?? '' }];
+  };
+  const ofFe = [
+    ...one('fe_meta', 'the FE'),
+    ...one('fe_meta', 'the state of the FE', stateBeside),
+    ...one('fe_log', 'the FE'),
   ];
+  const ofBes = (['be_log', 'be_spill'] as const).flatMap(name =>
+    be.flatMap(({ index }) => one(name, beLabel(index), folder => folderOfInstance(folder, index))),
+  );
+  return fe === null ? ofBes : [...ofFe, ...ofBes];
 }
 
 function checkOwn(own: OwnFolder, of: { host: DraftHost; taken: Taken[]; sandbox: boolean }): Finding[] {
@@ -159,15 +158,15 @@ interface Taken {
   readonly at: Span;
 }
 
-function claim(taken: Taken[], next: Taken, { address }: DraftHost): Finding[] {
+function claim(taken: Taken[], next: Taken, host: DraftHost): Finding[] {
   const other = taken.find(({ folder }) => overlaps(folder, next.folder));
   taken.push(next);
   if (other === undefined) return [];
-  const where = address === undefined ? '' : `On ${address.value}, `;
+
   const same = other.folder === next.folder;
   const message = same
-    ? `${where}\`${next.folder}\` of ${next.owner} is also a folder of ${other.owner}.`
-    : `${where}\`${next.folder}\` (${next.owner}) and \`${other.folder}\` (${other.owner}) overlap.`;
+    ? `${onHost(host)}\`${next.folder}\` of ${next.owner} is also a folder of ${other.owner}.`
+    : `${onHost(host)}\`${next.folder}\` (${next.owner}) and \`${other.folder}\` (${other.owner}) overlap.`;
   return [
     {
       code: 'E_STORAGE_SHARED',

@@ -1,6 +1,6 @@
 import { isIpv6, shortIpv6 } from '../contract/address.ts';
 import type { Finding } from '../diagnostics/finding.ts';
-import { isAtLeast } from '../releases/order.ts';
+import { isAtLeast, isRelease } from '../releases/order.ts';
 import { child, items, text } from '../source/node.ts';
 import { isAddress } from './addresses.ts';
 import type { Draft } from './draft.ts';
@@ -24,7 +24,7 @@ export function checkIpv6({ hosts, starrocks: { version } }: Draft): Finding[] {
   const isOfIpv6 = (address = ''): boolean => isAddress(address) && isIpv6(address);
   if (hosts.length === 0 || !hosts.every(({ address }) => isOfIpv6(address?.value))) return [];
   const found: Finding[] = [];
-  if (version !== undefined && /^\d+\.\d+\.\d+/.test(version.value) && !isAtLeast(version.value, SINCE))
+  if (version !== undefined && isRelease(version.value) && !isAtLeast(version.value, SINCE))
     found.push({
       code: 'E_ADDRESS_IPV6',
       at: version.at,

@@ -1,16 +1,16 @@
+import { enumerated } from '../diagnostics/counted.ts';
 import type { Finding } from '../diagnostics/finding.ts';
-import { beConf, feConf } from '../emit/conf.ts';
+import { beConf, feConf, optionsIn } from '../emit/conf.ts';
+import { homeOf } from '../emit/service-folders.ts';
 import { textAs } from '../forms/clean-value.ts';
 import { javaOf, type Objection, objections } from '../releases/java.ts';
-import { seriesOf } from '../releases/order.ts';
+import { isRelease, seriesOf } from '../releases/order.ts';
 import { definitions } from '../schema/cluster-yaml.ts';
 import { text } from '../source/node.ts';
 import type { Placed } from '../source/span.ts';
 import type { Draft, DraftHost } from './draft.ts';
+import { isReadByJvm } from './environment.ts';
 import { secretProperties } from './secret-conf.ts';
-
-export const javaOptions = (written: Placed<string> | undefined): string[] =>
-  (written?.value ?? '').split(' ').filter(option => option !== '');
 
 type Kind = 'fe' | 'be';
 
@@ -31,27 +31,23 @@ export function checkJavaOptions({ hosts, starrocks: { version } }: Draft): Find
   // Thousands of hosts have the line of `defaults`.
   const lines = new Map(hosts.flatMap(linesOf).map(line => [line.written.at.start, line]));
   return [...lines.values()].flatMap(line => {
-    const options = javaOptions(line.written);
-    const unread = ofJvm.has(line.name) ? [] : options.filter(option => isMisread(option, line.kind));
+    const options = optionsIn(line.written.value);
+    const unread = isReadByJvm(line.name) ? [] : options.filter(option => isMisread(option, line.kind));
     return unread.length > 0 ? [misread(unread, line, version?.value)] : checkLine(line, options, version?.value);
   });
 }
 
-const linesOf = ({ fe_java_options, be_java_options, fe_env }: DraftHost): Line[] => [
-  ...(fe_java_options === undefined
-    ? []
-    : [{ name: 'fe_java_options', kind: 'fe' as const, written: fe_java_options }]),
-  ...(be_java_options === undefined
-    ? []
-    : [{ name: 'be_java_options', kind: 'be' as const, written: be_java_options }]),
-  ...fe_env.flatMap(({ name, value }) => {
-    const written = ofJvm.has(name) ? text(value) : undefined;
+const linesOf = (host: DraftHost): Line[] => [
+  ...(['fe', 'be'] as const).flatMap(kind => {
+    const name = `${kind}_java_options` as const;
+    const written = host[name];
+    return written === undefined ? [] : [{ name, kind, written }];
+  }),
+  ...host.fe_env.flatMap(({ name, value }) => {
+    const written = isReadByJvm(name) ? text(value) : undefined;
     return written === undefined ? [] : [{ name, kind: 'fe' as const, written }];
   }),
 ];
-
-/** Every JVM reads options from these variables too. */
-const ofJvm: ReadonlySet<string> = new Set(['JAVA_TOOL_OPTIONS', 'JDK_JAVA_OPTIONS', '_JAVA_OPTIONS']);
 
 // StarRocks' start scripts pass the line through `echo` and `eval`, which take every other character as syntax.
 const javaOption = /^-[A-Za-z0-9_.:=/,@%+-]+$/;
@@ -112,25 +108,19 @@ const isStock = (option: string): boolean =>
 
 const withFolders = (option: string, kind: Kind): string =>
   option
-    .replaceAll(/\$(\{LOG_DIR\}|LOG_DIR\b)/g, `/opt/starrocks/${kind}/log`)
-    .replaceAll(/\$(\{STARROCKS_HOME\}|STARROCKS_HOME\b)/g, `/opt/starrocks/${kind}`);
+    .replaceAll(/\$(\{LOG_DIR\}|LOG_DIR\b)/g, `${homeOf(kind)}/log`)
+    .replaceAll(/\$(\{STARROCKS_HOME\}|STARROCKS_HOME\b)/g, homeOf(kind));
 
 /** Messages end up in logs. */
 const masked = (options: string): string =>
   secretProperties(options).reduce((shown, [name, value]) => shown.replace(`${name}=${value}`, `${name}=…`), options);
 
-interface Reason {
-  readonly code: Finding['code'];
-  readonly message: string;
-  readonly hint: string;
-}
-
 /** Returns why an FE should not have an option, whatever its release. */
-function refuseForFe(option: string, name: string): Reason | undefined {
+function refuseForFe(option: string, name: string): Omit<Finding, 'at'> | undefined {
   if (/^-(Xmx|XX:MaxHeapSize=)/.test(option))
     return {
       // An FE starts with it in a variable, where it has no effect or silently replaces the heap of the conf file.
-      code: ofJvm.has(name) ? 'W_JAVA_OPTION' : 'E_VALUE',
+      code: isReadByJvm(name) ? 'W_JAVA_OPTION' : 'E_VALUE',
       message: `\`${option}\` is the heap of the FE.`,
       hint: 'Write it as `resources.fe_heap`.',
     };
@@ -151,7 +141,7 @@ interface Faults {
 
 function faultsOf({ name, kind }: Key, options: readonly string[], release: string): Faults {
   const owned = kind === 'fe' ? options.filter(option => refuseForFe(option, name) !== undefined) : [];
-  const all = /^\d+\.\d+\.\d+/.test(release) ? objections(options, javaOf(release)) : [];
+  const all = isRelease(release) ? objections(options, javaOf(release)) : [];
   return { owned, wrong: all.filter(({ option }) => !owned.includes(option)) };
 }
 
@@ -178,10 +168,7 @@ function checkLine(line: Line, options: readonly string[], release = ''): Findin
   return [{ code: 'W_JAVA_OPTION', at, message: `${running}, ${effect} ${listed(doubtful)}.`, hint: hint(doubtful) }];
 }
 
-function listed(wrong: readonly Objection[]): string {
-  const names = wrong.map(({ option }) => `\`${option}\``);
-  return names.length === 1 ? `${names[0]}` : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
-}
+const listed = (wrong: readonly Objection[]): string => enumerated(wrong.map(({ option }) => `\`${option}\``));
 
 /** Says how to write the whole line, so that nobody has to correct one option after the other. */
 function corrected({ name, kind, where = '' }: Key, options: readonly string[], { owned, wrong }: Faults): string {

@@ -1,3 +1,4 @@
+import { field } from '../contract/any-json.ts';
 import type { Finding } from '../diagnostics/finding.ts';
 
 /** The output of the last compile. */
@@ -26,9 +27,5 @@ export function withKnownSecrets(findings: readonly Finding[], text: string, bef
   });
 }
 
-function propertiesOf(json: unknown): string[] {
-  const { shared_data, backup } = (json ?? {}) as Readonly<
-    Record<string, { readonly properties?: object } | undefined>
-  >;
-  return [shared_data, backup].flatMap(bucket => Object.keys(bucket?.properties ?? {}));
-}
+const propertiesOf = (json: unknown): string[] =>
+  ['shared_data', 'backup'].flatMap(bucket => Object.keys(field(field(json, bucket), 'properties') ?? {}));

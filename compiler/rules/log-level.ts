@@ -1,5 +1,5 @@
 import type { Finding } from '../diagnostics/finding.ts';
-import { type Lines, linesText } from '../schema/settings.ts';
+import { type Lines, valueText } from '../schema/settings.ts';
 import type { Draft } from './draft.ts';
 
 /** The levels that each of them knows (Log4jConfig.java, logconfig.cpp); it does not start with another one. */
@@ -12,8 +12,8 @@ export const checkLogLevel = ({ hosts }: Draft): Finding[] =>
 
 const checkLines = (lines: Lines, node: 'FE' | 'BE', levels: readonly string[]): Finding[] =>
   lines.flatMap((line): Finding[] => {
-    const written = linesText([line])['sys_log_level'];
-    if (written === undefined || levels.includes(written.toUpperCase())) return [];
+    const written = valueText(line.value);
+    if (line.name !== 'sys_log_level' || levels.includes(written.toUpperCase())) return [];
     const meant = levels.find(level => level.startsWith('WARN') && /^warn(ing)?$/i.test(written));
     return [
       {

@@ -1,5 +1,5 @@
 import type { Finding } from '../diagnostics/finding.ts';
-import { type Lines, linesText } from '../schema/settings.ts';
+import { type Line, type Lines, valueText } from '../schema/settings.ts';
 import type { Draft } from './draft.ts';
 
 interface Form {
@@ -52,8 +52,8 @@ const ofBes = (lines: Lines): Finding[] =>
       : [withoutEffect(line, why, 'Delete the line, and write `resources.log_size` to keep more or less of it.')];
   });
 
-function misformed(line: Lines[number], { pattern, what, example }: Form): Finding[] {
-  const text = linesText([line])[line.name] ?? '';
+function misformed(line: Line, { pattern, what, example }: Form): Finding[] {
+  const text = valueText(line.value);
   if (pattern.test(text)) return [];
   return [
     {
@@ -65,7 +65,7 @@ function misformed(line: Lines[number], { pattern, what, example }: Form): Findi
   ];
 }
 
-const withoutEffect = ({ name, key }: Lines[number], why: string, hint: string): Finding => ({
+const withoutEffect = ({ name, key }: Line, why: string, hint: string): Finding => ({
   code: 'W_CONF_KEY',
   at: key,
   message: `\`${name}\` has no effect: ${why}.`,

@@ -1,8 +1,8 @@
 import type { Finding } from '../diagnostics/finding.ts';
+import { optionsIn } from '../emit/conf.ts';
 import { beLabel } from '../ports/names.ts';
 import type { Placed } from '../source/span.ts';
-import type { Draft, DraftHost } from './draft.ts';
-import { javaOptions } from './java-options.ts';
+import { type Draft, type DraftHost, onHost } from './draft.ts';
 import { gibibyte, mebibyte, parsePercentage, parseSize, renderSize, sizeOf } from './size.ts';
 
 /** The memory of a machine, divided among its services. */
@@ -46,7 +46,7 @@ const checkShares = (host: DraftHost): Finding[] =>
   host.be.flatMap(({ mem_limit, memory_nodes }) => {
     const nodes = memory_nodes ?? host.resources.memory_nodes;
     if (nodes === undefined || (mem_limit !== undefined && parsePercentage(mem_limit.value) === undefined)) return [];
-    const message = `${on(host)}\`mem_limit\` is a share of all memory, and the BE may use only that of NUMA node ${nodes.value}.`;
+    const message = `${onHost(host)}\`mem_limit\` is a share of all memory, and the BE may use only that of NUMA node ${nodes.value}.`;
     const hint = 'Write it as an amount that fits there, for example `mem_limit: 200G`.';
     return [{ code: 'E_MEMORY', at: (mem_limit ?? nodes).at, message, hint }];
   });
@@ -54,11 +54,12 @@ const checkShares = (host: DraftHost): Finding[] =>
 /** Refuses `-Xms16g` with a heap of 8 GiB: the JVM does not start with it. */
 function checkFirstHeap(host: DraftHost): Finding[] {
   const written = host.fe_java_options;
-  const [, number, unit = ''] = /^-Xms(\d+)([KMGT]?)$/i.exec(javaOptions(written).findLast(isFirstHeap) ?? '') ?? [];
+  const [, number, unit = ''] =
+    /^-Xms(\d+)([KMGT]?)$/i.exec(optionsIn(written?.value).findLast(isFirstHeap) ?? '') ?? [];
   const first = Number(number) * 1024 ** ['', 'K', 'M', 'G', 'T'].indexOf(unit.toUpperCase());
   const heap = planMemory(host).heap_mib * mebibyte;
   if (host.fe === null || written === undefined || !(first > heap)) return [];
-  const message = `${on(host)}the FE would not start: \`-Xms\` (${amount(first)}) is more than its heap (${amount(heap)}).`;
+  const message = `${onHost(host)}the FE would not start: \`-Xms\` (${amount(first)}) is more than its heap (${amount(heap)}).`;
   const size = first % gibibyte === 0 ? renderSize(first) : `${Math.ceil(first / mebibyte)}M`;
   const hint = `Write \`resources.fe_heap: ${size}\`, or a smaller \`-Xms\`.`;
   return [{ code: 'E_MEMORY', at: written.at, message, hint }];
@@ -66,9 +67,13 @@ function checkFirstHeap(host: DraftHost): Finding[] {
 
 const isFirstHeap = (option: string): boolean => option.startsWith('-Xms');
 
-function planWithoutTotal({ fe, be, resources }: DraftHost): MemoryPlan {
+const percentOfEach = ({ fe, be }: DraftHost): number =>
+  Math.floor((fe === null ? percentAlone : percentBesideFe) / Math.max(be.length, 1));
+
+function planWithoutTotal(host: DraftHost): MemoryPlan {
+  const { be, resources } = host;
   const heap = sizeOf(resources.fe_heap)?.value ?? (be.length > 0 ? heapBesideBe : heapAlone);
-  const percent = Math.max(Math.floor((fe === null ? percentAlone : percentBesideFe) / Math.max(be.length, 1)), 1);
+  const percent = Math.max(percentOfEach(host), 1);
   return {
     heap_mib: Math.floor(heap / mebibyte),
     fe_container: 0,
@@ -126,8 +131,8 @@ function checkWithTotal(host: DraftHost, { value: total, at: placeOfTotal }: Pla
   ];
   const message =
     starved && sum <= total
-      ? `${on(host)}\`resources.memory\` (${amount(total)}) leaves nothing for a BE: ${parts.join(', ')}.`
-      : `${on(host)}${parts.join(' and ')} are more than \`resources.memory\` (${amount(total)}).`;
+      ? `${onHost(host)}\`resources.memory\` (${amount(total)}) leaves nothing for a BE: ${parts.join(', ')}.`
+      : `${onHost(host)}${parts.join(' and ')} are more than \`resources.memory\` (${amount(total)}).`;
   return [
     {
       code: 'E_MEMORY',
@@ -149,8 +154,8 @@ function checkWithoutTotal(host: DraftHost): Finding[] {
       {
         code: 'E_MEMORY',
         at,
-        message: `${on(host)}the BEs together may use ${sum} % of the machine's memory.`,
-        hint: `Write at most ${Math.floor((host.fe === null ? percentAlone : percentBesideFe) / percents.length)}% for each${host.fe === null ? '' : ', beside the FE'}.`,
+        message: `${onHost(host)}the BEs together may use ${sum} % of the machine's memory.`,
+        hint: `Write at most ${percentOfEach(host)}% for each${host.fe === null ? '' : ', beside the FE'}.`,
       },
     ];
   }
@@ -159,12 +164,11 @@ function checkWithoutTotal(host: DraftHost): Finding[] {
     {
       code: 'W_MEMORY_SHARED',
       at,
-      message: `${on(host)}${sum} % of the memory for BEs leaves too little for the FE on the same machine.`,
+      message: `${onHost(host)}${sum} % of the memory for BEs leaves too little for the FE on the same machine.`,
       hint: `Leave \`mem_limit\` out (${percentBesideFe}% beside an FE), or set \`resources.memory\`.`,
     },
   ];
 }
 
-const on = ({ address }: DraftHost): string => (address === undefined ? '' : `On ${address.value}, `);
 const amount = (bytes: number): string =>
   bytes >= gibibyte ? `${Number((bytes / gibibyte).toFixed(1))} GiB` : `${Math.floor(bytes / mebibyte)} MiB`;

@@ -1,6 +1,6 @@
 import type { Finding } from '../diagnostics/finding.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
-import type { Span } from '../source/span.ts';
+import { FILE_START, type Span } from '../source/span.ts';
 
 /** Another cluster of the same repository. */
 export interface OtherCluster {
@@ -27,7 +27,7 @@ export function checkOtherClusters(
         ? [
             {
               code: 'E_MACHINE_SHARED',
-              at: places[index] ?? { start: 0, end: 0 },
+              at: places[index] ?? FILE_START,
               message: `${host.address} is a machine of two clusters: ${named(own)} and ${named(other)}.`,
               hint: 'Take it out of one of them: a machine carries only one cluster, even with other ports.',
             },

@@ -1,18 +1,18 @@
 import type { Finding } from '../diagnostics/finding.ts';
 import type { Draft } from './draft.ts';
+import { isVariable } from './secret-conf.ts';
 import { truthWord } from './truth-word.ts';
 
 /** Ends the hint about a secret in cluster.yaml. */
 export const CHANGE_IT = 'if this is a real one and was committed, change it.';
 
-const environmentName = /^[A-Z_][A-Z0-9_]*$/;
 const namesPassword = /(PASSWORD|PASSWD|PASSPHRASE|PWD|SECRET|(^|_)(PASS|PW))\d?(_|$)/;
 
 /**
  * True if the text is surely the name of a variable, not a password in capital letters: only a name may appear in a
  * log.
  */
-export const isPasswordVariable = (text: string): boolean => environmentName.test(text) && namesPassword.test(text);
+export const isPasswordVariable = (text: string): boolean => isVariable(text) && namesPassword.test(text);
 
 /** Refuses a password in the file, because git keeps it for ever. The file may only name the variable that holds it. */
 export function checkPassword(draft: Draft): Finding[] {
@@ -50,7 +50,7 @@ export function checkPassword(draft: Draft): Finding[] {
   }
   if (isPasswordVariable(written)) return [];
   // Do not repeat the value: diagnostics end up in logs and comments.
-  if (environmentName.test(written)) {
+  if (isVariable(written)) {
     return [
       {
         code: 'W_PASSWORD_NAME',

@@ -1,3 +1,4 @@
+import { plural } from '../diagnostics/counted.ts';
 import type { Finding } from '../diagnostics/finding.ts';
 import { areCounted } from './addresses.ts';
 import { type Draft, storingBes } from './draft.ts';
@@ -23,12 +24,11 @@ export function checkReplication({ hosts, hostsKey, default_replication_num, sha
     ];
   }
   if (value > backends) {
-    const count = backends === 1 ? '1 BE' : `${backends} BEs`;
     return [
       {
         code: 'E_REPLICATION',
         at,
-        message: `\`default_replication_num\` is ${value}${at === hostsKey ? ' by default' : ''}, but the cluster has only ${count}.`,
+        message: `\`default_replication_num\` is ${value}${at === hostsKey ? ' by default' : ''}, but the cluster has only ${plural(backends, 'BE')}.`,
         hint: `Write \`default_replication_num: ${backends}\`, or add hosts.`,
       },
     ];
@@ -39,7 +39,7 @@ export function checkReplication({ hosts, hostsKey, default_replication_num, sha
     {
       code: 'W_REPLICATION_HOSTS',
       at,
-      message: `\`default_replication_num\` is ${value}, but the BEs run on ${machines === 1 ? '1 machine' : `${machines} machines`}: StarRocks puts each replica on another machine.`,
+      message: `\`default_replication_num\` is ${value}, but the BEs run on ${plural(machines, 'machine')}: StarRocks puts each replica on another machine.`,
       hint: `Write \`default_replication_num: ${machines}\`, or add hosts.`,
     },
   ];

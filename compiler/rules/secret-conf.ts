@@ -1,5 +1,5 @@
 import type { Finding } from '../diagnostics/finding.ts';
-import type { Lines } from '../schema/settings.ts';
+import { type Line, type Lines, valueText } from '../schema/settings.ts';
 import type { Placed, Span } from '../source/span.ts';
 
 const secretName =
@@ -8,8 +8,12 @@ const secretName =
 /** Tells whether StarRocks keeps a secret under this key of fe.conf or be.conf, for example `ssl_keystore_password`. */
 export const isSecretKey = (name: string): boolean => secretName.test(name);
 
+/** The name of an environment variable that holds a secret, as a pattern. */
+export const VARIABLE = '[A-Z_][A-Z0-9_]*';
+const variable = new RegExp(`^${VARIABLE}$`);
+
 /** StarRocks' own keys are in lower case, so a secret with a name in capitals is an environment variable of the container. */
-export const isVariable = (name: string): boolean => /^[A-Z_][A-Z0-9_]*$/.test(name);
+export const isVariable = (name: string): boolean => variable.test(name);
 
 /** The lines of `fe_secrets` or `be_secrets` that belong into the conf file. */
 export const ofConf = (secrets: Lines): Lines => secrets.filter(({ name }) => !isVariable(name));
@@ -24,18 +28,19 @@ export const variableFor = (name: string): string => name.toUpperCase().replaceA
 export const secretProperties = (options: string): (readonly [name: string, value: string])[] =>
   [...options.matchAll(/(-D[\w.]*passwo?r?d)=([^\s"']+)/gi)].map(([, name = '', value = '']) => [name, value] as const);
 
-/** Forms that only secrets have: a key of AWS, a private key, a token of GitHub, a JSON web token, a login in a URL. */
-const secretForm =
-  /^(AKIA|ASIA)[A-Z0-9]{16}$|-----BEGIN [A-Z ]*PRIVATE KEY|^gh[a-z]_\w{30,}$|^eyJ[\w-]+\.[\w-]+\.|:\/\/[^\s/:@]+:[^\s/@]+@/;
+export const isKeyOfAws = (text: string): boolean => /^(AKIA|ASIA)[A-Z0-9]{16}$/.test(text);
+
+/** Further forms that only secrets have: a private key, a token of GitHub, a JSON web token, a login in a URL. */
+const secretForm = /-----BEGIN [A-Z ]*PRIVATE KEY|^gh[a-z]_\w{30,}$|^eyJ[\w-]+\.[\w-]+\.|:\/\/[^\s/:@]+:[^\s/@]+@/;
 
 /** Tells whether a setting or a variable is a secret, by its name or by the form of its value. */
-export const holdsSecret = (name: string, value: string): boolean => isSecretKey(name) || secretForm.test(value);
+export const holdsSecret = (name: string, value: string): boolean =>
+  isSecretKey(name) || isKeyOfAws(value) || secretForm.test(value);
 
 /** Returns a value for a hint: messages end up in logs. */
 export const unlessSecret = (name: string, value: string): string => (holdsSecret(name, value) ? '…' : value);
 
-const isSecret = ({ name, value }: Lines[number]): boolean =>
-  holdsSecret(name, value.kind === 'scalar' ? String(value.value) : '');
+const isSecret = ({ name, value }: Line): boolean => holdsSecret(name, valueText(value));
 
 /**
  * Reports a secret without repeating it.

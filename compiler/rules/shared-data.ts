@@ -4,11 +4,11 @@ import { readKind } from '../forms/kinds.ts';
 import { scalarOf, yamlText } from '../forms/yaml-text.ts';
 import { bePortNames } from '../ports/names.ts';
 import { isAtLeast } from '../releases/order.ts';
-import { type Lines, linesText } from '../schema/settings.ts';
+import { linesText, valueText } from '../schema/settings.ts';
 import { child, items, type Node, text } from '../source/node.ts';
 import type { Placed } from '../source/span.ts';
 import { areCounted } from './addresses.ts';
-import { checkBucketLines, hasLine, NOWHERE } from './bucket.ts';
+import { checkBucketLines, hasKeys, hasLine, isPlaced, NOWHERE } from './bucket.ts';
 import type { ConfPorts } from './conf-ports.ts';
 import type { Draft } from './draft.ts';
 import { type StorageLine, storageLine, storageLines, withoutSharedData } from './storage-conf.ts';
@@ -57,7 +57,8 @@ export function checkSharedData(draft: Draft): Finding[] {
   ];
 }
 
-function checkLocation({ location, properties, secrets }: Described, version: Placed<string> | undefined): Finding[] {
+function checkLocation(shared: Described, version: Placed<string> | undefined): Finding[] {
+  const { location } = shared;
   if (location === undefined) return [];
   const scheme = location.value.replace(/:.*/s, '');
   const since = SINCE[scheme];
@@ -65,21 +66,22 @@ function checkLocation({ location, properties, secrets }: Described, version: Pl
     const message = `StarRocks ${version.value} cannot store data at \`${scheme}://\`: that came with ${since}.`;
     return [{ code: 'E_SHARED_DATA', at: location.at, message, hint: 'Choose a newer release, or another storage.' }];
   }
-  return scheme === 's3' ? checkBucket(location, properties, secrets) : [];
+  return scheme === 's3' ? checkBucket(location, shared) : [];
 }
 
 /** StarRocks refuses a bucket without a login, but only when the cluster is founded. */
-function checkBucket(location: Placed<string>, properties: Lines, secrets: Lines): Finding[] {
-  const has = (name: string): boolean => hasLine({ properties, secrets }, `aws.s3.${name}`);
+function checkBucket(location: Placed<string>, shared: Described): Finding[] {
+  const has = (name: string): boolean => hasLine(shared, `aws.s3.${name}`);
   const refuse = (message: string, hint: string): Finding[] => [
     { code: 'E_SHARED_DATA', at: location.at, message, hint },
   ];
-  if (!has('region') && !has('endpoint')) return refuse(...NOWHERE);
-  const keys = has('access_key') && has('secret_key');
-  const values = linesText(properties);
-  const isOn = (name: string): boolean =>
-    has(name) && readKind('truth', values[`aws.s3.${name}`] ?? '', () => true) !== 'false';
-  if (keys || ['use_instance_profile', 'use_aws_sdk_default_behavior', 'use_web_identity_token_file'].some(isOn))
+  if (!isPlaced(shared)) return refuse(...NOWHERE);
+  const values = linesText(shared.properties);
+  const isOn = (name: string): boolean => has(name) && readKind('truth', values[`aws.s3.${name}`] ?? '') !== 'false';
+  if (
+    hasKeys(shared) ||
+    ['use_instance_profile', 'use_aws_sdk_default_behavior', 'use_web_identity_token_file'].some(isOn)
+  )
     return [];
   return refuse(
     'Nothing says how the cluster logs in to the bucket.',
@@ -90,7 +92,7 @@ function checkBucket(location: Placed<string>, properties: Lines, secrets: Lines
 /** A volume that is switched off would leave the cluster without storage. */
 const checkEnabled = ({ properties }: Described): Finding[] =>
   properties.flatMap(({ name, value }): Finding[] => {
-    if (name !== 'enabled' || (value.kind === 'scalar' && `${value.value}` === 'true')) return [];
+    if (name !== 'enabled' || valueText(value) === 'true') return [];
     const message = 'A cluster cannot use a storage volume that is not enabled.';
     return [{ code: 'E_SHARED_DATA', at: value.at, message, hint: 'Delete the line.' }];
   });
@@ -118,7 +120,7 @@ function moveInto(shared: Described, line: StorageLine | undefined): string {
   }
   const { under, name, value } = line;
   if (!hasLine(shared, name))
-    return `Write \`${name}: ${yamlText(scalarOf(value) ?? value)}\` under \`shared_data.${under}\`, in place of this line.`;
+    return `Write \`${name}: ${yamlText(scalarOf(value))}\` under \`shared_data.${under}\`, in place of this line.`;
   const there = linesText(shared.properties)[name];
   if (under === 'secrets' || there === undefined || there === value) return said;
   return `\`${name}\` of \`shared_data\` has another value. Write the right one there, then delete this line.`;

@@ -1,9 +1,9 @@
 import type { Placed } from '../source/span.ts';
 
-const units: Readonly<Record<string, number>> = { M: 2 ** 20, G: 2 ** 30, T: 2 ** 40 };
-
 export const mebibyte = 2 ** 20;
 export const gibibyte = 2 ** 30;
+
+const units: Readonly<Record<string, number>> = { M: mebibyte, G: gibibyte, T: 2 ** 40 };
 
 /** Returns the bytes of `512M`, `50G` or `4T`, or undefined for any other text. The JVM writes `50g`. */
 export function parseSize(text: string): number | undefined {

@@ -1,8 +1,10 @@
 /** The lines with which StarRocks' own fe.conf describes object storage, and their places under `shared_data`. */
+
+import { plural } from '../diagnostics/counted.ts';
 import type { Finding } from '../diagnostics/finding.ts';
 import type { Clean } from '../forms/clean-value.ts';
 import { scalarOf, yamlText } from '../forms/yaml-text.ts';
-import { type Lines, linesText } from '../schema/settings.ts';
+import { type Line, type Lines, valueText } from '../schema/settings.ts';
 import { holdsSecret, inGit, variableFor } from './secret-conf.ts';
 
 /** Settings of fe.conf from which StarRocks can make a storage volume itself. */
@@ -35,8 +37,8 @@ interface FeLines {
 }
 
 /** Returns undefined for a line that `shared_data` says by itself, such as the type of the storage. */
-export function storageLine(line: Lines[number], { fe_secrets }: FeLines): StorageLine | undefined {
-  const value = linesText([line])[line.name] ?? '';
+export function storageLine(line: Line, { fe_secrets }: FeLines): StorageLine | undefined {
+  const value = valueText(line.value);
   const scheme = schemes.get(line.name);
   const name = propertyOf(line.name);
   if (name === line.name && scheme === undefined) return undefined;
@@ -68,8 +70,7 @@ export function withoutSharedData(host: FeLines): Finding[] {
   const [first, ...others] = storageLines(host);
   // The error about `run_mode` says it already.
   if (first === undefined || asksForSharedData(host.fe_conf)) return [];
-  const lines =
-    others.length === 0 ? 'describes' : `and ${others.length} more ${others.length === 1 ? 'line' : 'lines'} describe`;
+  const lines = others.length === 0 ? 'describes' : `and ${plural(others.length, 'more line')} describe`;
   return [
     {
       code: 'W_CONF_KEY',
@@ -83,7 +84,7 @@ export function withoutSharedData(host: FeLines): Finding[] {
 /** Refuses the secrets among the lines. `fe_secrets` is no way out, because it refuses them beside `shared_data`. */
 export const secretsOfStorage = (host: FeLines): Finding[] =>
   host.fe_conf.flatMap(line => {
-    if (!isStorageKey(line.name) || !holdsSecret(line.name, linesText([line])[line.name] ?? '')) return [];
+    if (!isStorageKey(line.name) || !holdsSecret(line.name, valueText(line.value))) return [];
     const entry = `${propertyOf(line.name)}: ${variableFor(line.name)}`;
     return [
       inGit(line.name, line.key, `Delete the line. On object storage, \`shared_data.secrets\` takes \`${entry}\`.`),
@@ -92,4 +93,4 @@ export const secretsOfStorage = (host: FeLines): Finding[] =>
 
 /** Any other text than `shared_nothing` may be a misspelt `shared_data`. */
 export const asksForSharedData = (conf: Lines): boolean =>
-  conf.some(line => line.name === 'run_mode' && !/^shared.?nothing$/i.test(linesText([line])['run_mode'] ?? ''));
+  conf.some(line => line.name === 'run_mode' && !/^shared.?nothing$/i.test(valueText(line.value)));

@@ -1,4 +1,5 @@
 import type { Finding } from '../diagnostics/finding.ts';
+import { FILE_KEYS } from '../source/file-characters.ts';
 import type { Node } from '../source/node.ts';
 import type { Span } from '../source/span.ts';
 import { refuseKey } from './conf.ts';
@@ -18,9 +19,7 @@ const free: ReadonlyMap<string, RegExp> = new Map([
   ['be_conf', inConf],
   ['fe_env', /\p{Cc}/u],
   ['be_env', /\p{Cc}/u],
-  ['fe_files', /(?![\n\t])\p{Cc}/u],
-  ['be_files', /(?![\n\t])\p{Cc}/u],
-  ['alertmanager_files', /(?![\n\t])\p{Cc}/u],
+  ...FILE_KEYS.map(key => [key, /(?![\n\t])\p{Cc}/u] as const),
 ]);
 
 const names: Readonly<Record<string, string>> = {

@@ -1,6 +1,6 @@
 import type { Finding } from '../diagnostics/finding.ts';
-import { isAtLeast } from '../releases/order.ts';
-import { OLDEST_TRIED, RECOMMENDED, SERIES, UNUSABLE } from '../releases/release-table.ts';
+import { isAtLeast, knownSeries } from '../releases/order.ts';
+import { OLDEST_TRIED, RECOMMENDED, UNUSABLE } from '../releases/release-table.ts';
 import { child, type Node } from '../source/node.ts';
 import type { Placed } from '../source/span.ts';
 import type { Draft } from './draft.ts';
@@ -8,7 +8,7 @@ import type { Draft } from './draft.ts';
 /** Returns a release of the series that a text names. Another series would be an upgrade that nobody asked for. */
 function releaseLike(text: string): string {
   const [, major, minor] = /(\d+)\.(\d+)/.exec(text) ?? [];
-  return SERIES.find(({ name }) => name === `${Number(major)}.${Number(minor)}`)?.newest ?? RECOMMENDED;
+  return knownSeries(`${Number(major)}.${Number(minor)}`)?.newest ?? RECOMMENDED;
 }
 
 /** YAML reads `4.0` as a number. */

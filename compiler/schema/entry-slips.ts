@@ -1,6 +1,7 @@
 import type { Finding } from '../diagnostics/finding.ts';
 import { nearest } from '../diagnostics/nearest.ts';
 import { unlessSecret } from '../rules/secret-conf.ts';
+import { keyOfShortEntry } from '../source/line-slip.ts';
 import { type Entry, type MapNode, type Node, type ScalarNode, withItems, withValues } from '../source/node.ts';
 import type { Span } from '../source/span.ts';
 import schema from './keys.json' with { type: 'json' };
@@ -97,7 +98,7 @@ const isUnquoted = (node: Node | undefined): node is ScalarNode =>
 function listOf(map: MapNode, item: SchemaNode, findings: Finding[]): Node | null {
   const [identity = ''] = item.required ?? [];
   const names = [...map.entries];
-  if (names.length === 0 || !names.every(([name]) => isIdentity(identity, name))) return null;
+  if (names.length === 0 || !names.every(([name]) => keyOfShortEntry(name) === identity)) return null;
   const items = names.map(([name, { key, value }]): Node => {
     const entry: MapNode = { kind: 'map', at: key, entries: new Map([[name, { key, value }]]) };
     return isEmpty(value) && typesOf(item).includes('string') ? scalar(name, key) : withIdentity(entry, item, []);
@@ -118,7 +119,7 @@ function listOf(map: MapNode, item: SchemaNode, findings: Finding[]): Node | nul
 /** Adds the key that an entry lacks, if its value was written as a key: `- 192.168.1.12: { fe: observer }`. */
 function withIdentity(map: MapNode, { required = [], properties = {} }: SchemaNode, findings: Finding[]): MapNode {
   const [identity = ''] = required;
-  const found = [...map.entries].filter(([name]) => isIdentity(identity, name));
+  const found = [...map.entries].filter(([name]) => keyOfShortEntry(name) === identity);
   const [[name, { key, value }] = [undefined, { key: map.at, value: map }]] = found;
   if (name === undefined || found.length > 1 || map.entries.has(identity)) return map;
   const others = [...map.entries].filter(([other]) => other !== name);
@@ -143,9 +144,6 @@ function settingOf(value: Node, properties: Readonly<Record<string, SchemaNode>>
   }
   return [];
 }
-
-const isIdentity = (key: string, text: string): boolean =>
-  key === 'address' ? /^\d+(\.\d+){3}$/.test(text) : key === 'path' && /^\/\S*$/.test(text);
 
 const isEmpty = (node: Node): boolean => node.kind === 'scalar' && node.value === null;
 

@@ -5,8 +5,9 @@ import type { Finding } from '../diagnostics/finding.ts';
 import { nearest } from '../diagnostics/nearest.ts';
 import { isNothing } from '../forms/clean-value.ts';
 import { child, items, type Node } from '../source/node.ts';
+import { FIRST_KEYS } from '../source/refusal.ts';
 import type { Span } from '../source/span.ts';
-import { type SchemaNode, schemaKeys, typesOf } from './keys.ts';
+import { below, type SchemaNode, schemaKey, typesOf } from './keys.ts';
 import { rightForm, serverKeys } from './right-form.ts';
 
 /** The place of an error, in the terms of cluster.yaml. */
@@ -82,7 +83,7 @@ function locate(error: DefinedError, root: Node): Place {
     } else {
       node = child(node, step);
       name = `\`${step}\``;
-      path = path === '' ? step : `${path}.${step}`;
+      path = below(path, step);
     }
   }
   return { node: node ?? root, name, path, schema: (error.parentSchema ?? {}) as SchemaNode };
@@ -94,35 +95,39 @@ function finding(code: Code, place: Place, message: string, hint: string): Findi
 
 function example(place: Place): string {
   const [first] = place.schema.examples ?? [];
-  if (place.path === '') return 'Begin with `cluster`, `starrocks`, `master_host` and `hosts`.';
+  if (place.path === '') return FIRST_KEYS;
   return first === undefined ? 'Write one value.' : `For example \`${flow(first)}\`.`;
 }
 
 function unknownKey(place: Place, key: string): Finding {
   const at: Span = (place.node.kind === 'map' ? place.node.entries.get(key)?.key : undefined) ?? place.node.at;
   const message = `${capital(place.name)} has no key \`${key}\`.`;
-  const allowed = Object.keys(place.schema.properties ?? {});
-  if (place.path.endsWith('].ports') && schemaKeys().some(other => other.path === `defaults.ports.${key}`))
-    return portOfAllFes(key, at);
-  return { code: 'E_UNKNOWN_KEY', at, message, hint: hintForKey(key, allowed) };
+  if (isPortOfAllFes(place.path, key)) return portOfAllFes(key, at);
+  const allowed = Object.keys(place.schema.properties ?? {}).map(name => `\`${name}\``);
+  return { code: 'E_UNKNOWN_KEY', at, message, hint: HINTS.get(key) ?? `Allowed: ${allowed.join(', ')}.` };
 }
 
-const COMPUTE_NODES = new Set(['compute_node', 'compute_nodes', 'cns']);
+const hintFor = (keys: readonly string[], hint: string) => keys.map(key => [key, hint] as const);
 
-const BROKERS = new Set(['broker', 'brokers', 'apache_hdfs_broker']);
+/** Keys that people know from elsewhere, each with what to do instead. */
+const HINTS: ReadonlyMap<string, string> = new Map([
+  ...hintFor(['<<'], 'Merge keys are YAML 1.1: write settings of all hosts under `defaults`.'),
+  ...hintFor(['cn', 'cns', 'compute_node', 'compute_nodes'], 'For a compute node, write `cn: true` at its host.'),
+  ...hintFor(
+    ['broker', 'brokers', 'apache_hdfs_broker'],
+    'Delete it: since 2.5, StarRocks reads and writes HDFS and object storage without brokers.',
+  ),
+  ...hintFor(
+    ['plugins', 'plugin', 'audit_log', 'audit_loader', 'auditloader'],
+    'Delete it: a plugin is installed by SQL. compiler/README.md, "Audit log in a table", has the steps.',
+  ),
+]);
 
-const PLUGINS = new Set(['plugins', 'plugin', 'audit_log', 'audit_loader', 'auditloader']);
+const isPortOfAllFes = (owner: string, key: string): boolean =>
+  owner.endsWith('].ports') && schemaKey(`defaults.ports.${key}`) !== undefined;
 
-/** Returns the hint for a key that `misplaced.ts` could not place. */
-function hintForKey(key: string, allowed: readonly string[]): string {
-  if (key === '<<') return 'Merge keys are YAML 1.1: write settings of all hosts under `defaults`.';
-  if (BROKERS.has(key))
-    return 'Delete it: since 2.5, StarRocks reads and writes HDFS and object storage without brokers.';
-  if (PLUGINS.has(key))
-    return 'Delete it: a plugin is installed by SQL. compiler/README.md, "Audit log in a table", has the steps.';
-  if (COMPUTE_NODES.has(key)) return 'For a compute node, write `cn: true` at its host.';
-  return `Allowed: ${allowed.map(name => `\`${name}\``).join(', ')}.`;
-}
+/** Tells whether an unknown key has a message of its own, which says more than a guess at its right place. */
+export const isExplained = (owner: string, key: string): boolean => HINTS.has(key) || isPortOfAllFes(owner, key);
 
 function portOfAllFes(key: string, at: Span): Finding {
   return {
@@ -134,8 +139,7 @@ function portOfAllFes(key: string, at: Span): Finding {
 }
 
 function missingKey(place: Place, key: string): Finding {
-  const path = place.path === '' ? key : `${place.path}.${key}`;
-  const [first] = schemaKeys().find(other => other.path === path)?.examples ?? [];
+  const [first] = schemaKey(below(place.path, key))?.examples ?? [];
   const value = first === undefined ? '…' : flow(first);
   const dash = place.path === 'hosts[]' ? ', or delete the dash if this belongs to the entry above' : '';
   const hint = `Add \`${key}: ${value}\`${dash}.`;

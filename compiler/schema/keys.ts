@@ -73,6 +73,11 @@ export function schemaKeys(): readonly SchemaKey[] {
 
 let everyKey: readonly SchemaKey[] | undefined;
 
+export const schemaKey = (path: string): SchemaKey | undefined => schemaKeys().find(key => key.path === path);
+
+/** Returns the path of a key in the mapping at `path`. */
+export const below = (path: string, name: string): string => (path === '' ? name : `${path}.${name}`);
+
 function keysOf(owner: SchemaNode, path: string): SchemaKey[] {
   return Object.entries(owner.properties ?? {}).flatMap(([name, reference]) => {
     const node = resolve(reference);
@@ -85,7 +90,7 @@ function keysOf(owner: SchemaNode, path: string): SchemaKey[] {
 function keyOf(owner: SchemaNode, path: string, name: string, node: SchemaNode): SchemaKey {
   const required = owner.required?.includes(name) ?? false;
   return {
-    path: path === '' ? name : `${path}.${name}`,
+    path: below(path, name),
     name,
     owner: path,
     required,

@@ -1,8 +1,9 @@
 import type { Finding } from '../diagnostics/finding.ts';
 import { nearest } from '../diagnostics/nearest.ts';
-import type { Entry, MapNode, Node } from '../source/node.ts';
+import { type Entry, type MapNode, type Node, withItems } from '../source/node.ts';
+import { isExplained } from './explain.ts';
 import schema from './keys.json' with { type: 'json' };
-import { resolve, type SchemaKey, type SchemaNode, schemaKeys } from './keys.ts';
+import { below, resolve, type SchemaKey, type SchemaNode, schemaKey, schemaKeys, schemaOfKey } from './keys.ts';
 import { roleFrom, written } from './right-form.ts';
 
 /** Names that Ansible, StarGo and people give to the login of a machine. */
@@ -77,13 +78,6 @@ const otherNames: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   ...Object.fromEntries(['hosts[].resources', 'defaults.resources'].map(owner => [owner, ofMemory])),
 };
 
-/** `explain.ts` has a message of its own for each of these keys. */
-const explained = new Set([
-  ...['<<', 'cn', 'compute_node', 'compute_nodes'],
-  ...['broker', 'brokers', 'apache_hdfs_broker'],
-  ...['plugins', 'plugin', 'audit_log', 'audit_loader', 'auditloader'],
-]);
-
 /**
  * Moves each misplaced or misnamed key to its right place, so that the mistake does not cause further errors.
  * @returns the corrected file, and for each such key an error that shows what to write
@@ -107,13 +101,12 @@ class Placing {
 
   visit(node: Node, reference: SchemaNode, path: string): Node {
     const schema = resolve(reference);
-    if (node.kind === 'list')
-      return { ...node, items: node.items.map(item => this.visit(item, schema.items ?? {}, `${path}[]`)) };
+    if (node.kind === 'list') return withItems(node, item => this.visit(item, schema.items ?? {}, `${path}[]`));
     if (node.kind === 'scalar' || schema.properties === undefined) return node;
     let placed: MapNode = { ...node, entries: new Map() };
     const strangers: [string, Entry][] = [];
     for (const [name, entry] of node.entries) {
-      const known = Object.hasOwn(schema.properties, name) ? schema.properties[name] : undefined;
+      const known = schemaOfKey(schema, name);
       if (known === undefined) strangers.push([name, entry]);
       else placed = put(placed, [name], { ...entry, value: this.visit(entry.value, known, below(path, name)) });
     }
@@ -127,8 +120,7 @@ class Placing {
 
   private place(owner: MapNode, path: string, name: string, entry: Entry): MapNode {
     // These keys stay where they are, because the validator explains them.
-    const ofAllFes = path.endsWith('].ports') && this.keys.some(key => key.path === `defaults.ports.${name}`);
-    const target = ofAllFes || explained.has(name) ? undefined : this.targetOf(path, name, entry.value);
+    const target = isExplained(path, name) ? undefined : this.targetOf(path, name, entry.value);
     if (target === undefined) return put(owner, [name], entry);
     if (target.includes(BESIDE)) return this.leaveOut(owner, path, name, entry, target.split(BESIDE)[1] ?? '');
     const inside = path === '' || target.startsWith(`${path}.`);
@@ -173,7 +165,7 @@ class Placing {
   }
 
   private roleFor(target: string, { value }: Entry): string | undefined {
-    const allowed = this.keys.find(({ path }) => path === target)?.values ?? null;
+    const allowed = schemaKey(target)?.values ?? null;
     return value.kind === 'scalar' && allowed !== null ? roleFrom(value.source) : undefined;
   }
 
@@ -205,7 +197,6 @@ class Placing {
     this.keys.filter(({ owner, name, required }) => required && owner === key.owner && name !== key.name).length;
 }
 
-const below = (path: string, name: string): string => (path === '' ? name : `${path}.${name}`);
 const lastOf = (path: string): string => path.replace(/\[\]$/, '').split('.').at(-1) ?? path;
 
 /** Compares only mapping, list and scalar: a scalar of the wrong type is a separate mistake. */

@@ -43,9 +43,7 @@ export function rightForm(node: Node, reference: SchemaNode): string | undefined
 function mappingOf(texts: readonly string[]): string | undefined {
   const entries = texts.flatMap(text => {
     const [, name, value = ''] = /^([\w.]+) *= *(.*)$/.exec(text) ?? [];
-    return name === undefined
-      ? []
-      : [`${name}: ${holdsSecret(name, value) ? '…' : yamlText(scalarOf(value) ?? value)}`];
+    return name === undefined ? [] : [`${name}: ${holdsSecret(name, value) ? '…' : yamlText(scalarOf(value))}`];
   });
   return entries.length === texts.length ? `{ ${entries.join(', ')} }` : undefined;
 }

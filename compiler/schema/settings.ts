@@ -1,5 +1,5 @@
-import { integer, items, type MapNode, type Node, text, truth } from '../source/node.ts';
-import type { Placed, Span } from '../source/span.ts';
+import { child, integer, items, type MapNode, type Node, text, truth } from '../source/node.ts';
+import { FILE_START, type Placed, type Span } from '../source/span.ts';
 import { type Definitions, resolve, type SchemaNode, typesOf } from './keys.ts';
 
 /** Follows a `$ref`. It names the definition of its own key, because TypeScript does not see the text of a JSON file. */
@@ -8,7 +8,13 @@ export type Resolved<N, Key> = N extends { readonly $ref: string } ? Definitions
 export type Example<N> = N extends { readonly examples: readonly (infer E)[] } ? E : never;
 
 /** Lines of a mapping whose keys are free, such as `fe_conf`. */
-export type Lines = readonly { readonly name: string; readonly key: Span; readonly value: Node }[];
+export type Lines = readonly Line[];
+
+export interface Line {
+  readonly name: string;
+  readonly key: Span;
+  readonly value: Node;
+}
 
 /** Values of cluster.yaml with their places. A value that is not written, or has the wrong type, is undefined. */
 export type Read<N> = N extends { readonly additionalProperties: object }
@@ -30,12 +36,9 @@ export type Settled<N> = N extends { readonly additionalProperties: object }
         ? Example<N>
         : Example<N> | null;
 
-type Nodes = readonly (Node | undefined)[];
+export type Nodes = readonly (Node | undefined)[];
 
 export const first = (nodes: Nodes): Node | undefined => nodes.find(node => node !== undefined);
-
-const inside = (nodes: Nodes, key: string): Nodes =>
-  nodes.map(node => (node?.kind === 'map' ? node.entries.get(key)?.value : undefined));
 
 /**
  * Reads the values that a schema describes.
@@ -70,7 +73,12 @@ function readWritten(reference: SchemaNode, nodes: Nodes): unknown {
   if (properties !== undefined) {
     // A mapping that needs a key is one thing: another bastion does not have the user of the one in `defaults`.
     const own = required === undefined ? nodes : [first(nodes)];
-    return mapped(properties, (inner, key) => readNode(inner, inside(own, key)));
+    return mapped(properties, (inner, key) =>
+      readNode(
+        inner,
+        own.map(node => child(node, key)),
+      ),
+    );
   }
   const node = first(nodes);
   if (item !== undefined) return items(node).map(entry => readNode(item, [entry]));
@@ -98,21 +106,19 @@ function folder(node: Node | undefined): Placed<string> | undefined {
 /** Returns the mapping that has the keys of all these, with the value of the first one that has the key. */
 export const merged = (nodes: Nodes): MapNode => ({
   kind: 'map',
-  at: { start: 0, end: 0 },
+  at: FILE_START,
   entries: new Map(nodes.toReversed().flatMap(node => (node?.kind === 'map' ? [...node.entries] : []))),
 });
 
 export const linesOf = (nodes: Nodes): Lines =>
   [...merged(nodes).entries].map(([name, { key, value }]) => ({ name, key, value }));
 
-/** Returns the values as text. A number keeps the digits that the user wrote. */
+/** Returns a value as StarRocks gets it; '' for a list or a mapping. A number keeps the digits that the user wrote. */
+export const valueText = (value: Node): string =>
+  value.kind !== 'scalar' ? '' : typeof value.value === 'number' ? value.source : String(value.value);
+
 export const linesText = (lines: Lines): Record<string, string> =>
-  Object.fromEntries(
-    lines.map(({ name, value }) => [
-      name,
-      value.kind !== 'scalar' ? '' : typeof value.value === 'number' ? value.source : String(value.value),
-    ]),
-  );
+  Object.fromEntries(lines.map(({ name, value }) => [name, valueText(value)]));
 
 /** Fills in the defaults. */
 export function settle<N extends SchemaNode>(schema: N, values: Read<N>): Settled<N> {

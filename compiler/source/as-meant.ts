@@ -1,5 +1,5 @@
 import { nameCharacter, withoutWidth } from './character-name.ts';
-import { type Edit, edited } from './edit.ts';
+import { type Edit, editAt, edited, overlaid } from './edit.ts';
 import { type ForeignCharacter, fileTexts, foreignCharacters } from './file-characters.ts';
 import { pastedConf } from './pasted-conf.ts';
 import type { Span } from './span.ts';
@@ -31,17 +31,11 @@ export function asMeant(written: string): Meant {
     });
     if (found.length > 0) meant = withCharacters(written, [...meant.characters, ...found]);
   }
-  const pasted = pastedConf(meant.text).map(({ from, to, text }): Edit => {
-    const { start, end } = meant.placed({ start: from, end: to });
-    return { from: start, to: end, text };
-  });
-  if (pasted.length > 0) meant = withCharacters(written, [...pasted, ...outside(meant.characters, pasted)]);
+  const pasted = pastedConf(meant.text).map(one => editAt(one, meant.placed));
+  // These edits replace some characters anyway, such as a no-break space beside `=`.
+  if (pasted.length > 0) meant = withCharacters(written, overlaid(meant.characters, pasted));
   return meant.characters.length === 0 ? meant : withTextsOfFiles(written, meant);
 }
-
-/** Returns the characters that no larger edit replaces anyway, such as a no-break space beside `=`. */
-const outside = (characters: readonly Edit[], larger: readonly Edit[]): Edit[] =>
-  characters.filter(one => !larger.some(({ from, to }) => from <= one.from && one.from < to));
 
 /** Leaves the texts of files as they are, but for their indentation: where they begin shows only in the text that was meant. */
 function withTextsOfFiles(written: string, { text, characters, placed }: Meant): Meant {

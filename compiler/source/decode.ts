@@ -1,4 +1,5 @@
 import type { Finding } from '../diagnostics/finding.ts';
+import { FILE_START } from './span.ts';
 
 const largest = 1024 * 1024;
 
@@ -50,7 +51,7 @@ function firstBadByte(bytes: Uint8Array, text: string): number | undefined {
 function tooLarge(size: number): Finding {
   return {
     code: 'E_FILE_SIZE',
-    at: { start: 0, end: 0 },
+    at: FILE_START,
     message: `The file has ${size} bytes, but cluster.yaml may have at most 1 MiB (1048576 bytes).`,
     hint: 'Ten thousand addresses need a fifth of that: check what else is in the file.',
   };
@@ -58,7 +59,7 @@ function tooLarge(size: number): Finding {
 
 const wideEncoding: Finding = {
   code: 'W_FILE_ENCODING',
-  at: { start: 0, end: 0 },
+  at: FILE_START,
   message: 'The file is saved as UTF-16, and git and GitHub cannot show changes of such a file.',
   hint: 'Save it as UTF-8; in PowerShell, write it with `Set-Content -Encoding utf8`.',
 };

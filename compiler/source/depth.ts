@@ -1,23 +1,19 @@
-import { CST, Lexer } from 'yaml';
 import type { Finding } from '../diagnostics/finding.ts';
+import { tokensOf } from './tokens.ts';
 
 const deepest = 32;
 const widestIndent = 128;
-
-/** The lexer adds these markers; they are not characters of the file. */
-const markers: readonly string[] = [CST.BOM, CST.DOCUMENT, CST.FLOW_END, CST.SCALAR];
 
 /**
  * Refuses nesting that no cluster.yaml needs, because a file of a million brackets would exhaust the parser's stack.
  */
 export function excessiveDepth(text: string): Finding[] {
-  let offset = 0;
   let lineStart = true;
   let flow = 0;
   let block = 0;
   /** Of this line, while nothing else stands in it. */
   let indent = 0;
-  for (const token of new Lexer().lex(text)) {
+  for (const { token, offset } of tokensOf(text)) {
     if (token === '[' || token === '{') flow += 1;
     else if (token === ']' || token === '}') flow = Math.max(flow - 1, 0);
     else if (token === '-' || token === '?') block += 1;
@@ -27,7 +23,6 @@ export function excessiveDepth(text: string): Finding[] {
     indent = lineStart && /^ +$/.test(token) ? token.length : 0;
     lineStart = token === '\n' || token === '\r\n';
     if (lineStart) block = 0;
-    if (!markers.includes(token)) offset += token.length;
   }
   return [];
 }

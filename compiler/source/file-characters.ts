@@ -1,7 +1,8 @@
-import { CST, isMap, isScalar, Lexer, parseDocument, visit } from 'yaml';
+import { isMap, isScalar, parseDocument, visit } from 'yaml';
 import type { Finding } from '../diagnostics/finding.ts';
 import { type CharacterName, nameCharacter } from './character-name.ts';
 import type { Span } from './span.ts';
+import { tokensOf } from './tokens.ts';
 
 // Bidirectional overrides, even in a comment, show a reviewer another text than the compiler reads. Other control
 // characters would end up in env and conf files. YAML allows tabs, line feeds, and `\r` before a line feed.
@@ -10,11 +11,8 @@ const forbidden = /(?![\t\n\r])\p{Cc}|\r(?!\n)|[\u2028\u2029\u202a-\u202e\u2066-
 /** No key and no value of cluster.yaml needs these characters. */
 const foreign = /[^\t-\r -~]/gu;
 
-/** The lexer adds these markers; they are not characters of the file. */
-const markers: readonly string[] = [CST.BOM, CST.DOCUMENT, CST.FLOW_END, CST.SCALAR];
-
 /** Keys whose entries are texts for other programs. */
-const files: ReadonlySet<string> = new Set(['fe_files', 'be_files', 'alertmanager_files']);
+export const FILE_KEYS: readonly string[] = ['fe_files', 'be_files', 'alertmanager_files'];
 
 /**
  * Finds characters that cluster.yaml may not contain. Comments, names of anchors, and the text of files may be in any
@@ -76,10 +74,10 @@ function outsideOfFiles(text: string, found: readonly ForeignCharacter[]): Forei
 /** Returns the places of all texts of files, in the order of the file. */
 export function fileTexts(text: string): Span[] {
   const found: Span[] = [];
-  if (![...files].some(key => text.includes(key))) return found;
+  if (!FILE_KEYS.some(key => text.includes(key))) return found;
   visit(parseDocument(text, { uniqueKeys: false, resolveKnownTags: false }), {
     Pair(_, { key, value }) {
-      if (!isScalar(key) || !files.has(String(key.value)) || !isMap(value)) return;
+      if (!isScalar(key) || !FILE_KEYS.includes(String(key.value)) || !isMap(value)) return;
       for (const { value: file } of value.items) {
         const [start, end] = isScalar(file) ? (file.range ?? [0, 0]) : [0, 0];
         found.push({ start, end });
@@ -90,20 +88,12 @@ export function fileTexts(text: string): Span[] {
 }
 
 function outsideOfComments(text: string): ForeignCharacter[] {
-  let offset = 0;
-  let inScalar = false;
   const found: ForeignCharacter[] = [];
-  for (const token of new Lexer().lex(text)) {
-    if (markers.includes(token)) {
-      inScalar = token === CST.SCALAR;
-      continue;
-    }
+  for (const { token, offset, inScalar } of tokensOf(text)) {
     // A quote without its like at the end is closed by one of these characters.
     const isQuoted = /^(["']).*\1$/s.test(token);
     if (inScalar || !/^[#&*]/.test(token))
       found.push(...matches(token, foreign, offset).map(one => (isQuoted ? { ...one, isQuoted } : one)));
-    inScalar = false;
-    offset += token.length;
   }
   return found;
 }

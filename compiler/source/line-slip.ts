@@ -141,10 +141,14 @@ function wrongColumn(line: Line, above: readonly Line[], text: string): Slip {
   ];
 }
 
+/** Returns the key that a short entry of a list leaves out: `address` for `192.168.1.11`, `path` for `/disk1`. */
+export const keyOfShortEntry = (text: string): string | undefined =>
+  /^\d+(\.\d+){3}$/.test(text) ? 'address' : /^\/\S*$/.test(text) ? 'path' : undefined;
+
 /** A short entry such as `- 192.168.1.11` or `- /disk1` has no room for further keys. */
 function keyBelowValue(line: Line, { columns, content }: Line): Slip {
   const [dash = 0] = columns;
-  const key = /^\d+(\.\d+){3}$/.test(content) ? 'address' : /^\/\S*$/.test(content) ? 'path' : undefined;
+  const key = keyOfShortEntry(content);
   const isBelow = line.columns.length === 1 && (line.columns[0] ?? 0) > dash && isKey.test(line.content);
   if (key === undefined || columns.length === 1 || !isBelow) return undefined;
   return [

@@ -6,7 +6,7 @@ import { lineSlip } from './line-slip.ts';
 import type { Entry, Node } from './node.ts';
 import { checkPasted } from './pasted.ts';
 import * as refusal from './refusal.ts';
-import type { Span } from './span.ts';
+import { FILE_START, type Span } from './span.ts';
 
 // An alias counts as many nodes as its value has. The limit allows 10,000 hosts that share a long entry, and stops the
 // billions of nodes that a few nested anchors can make.
@@ -40,7 +40,7 @@ export function parse(text: string): { root: Node | null; findings: Finding[] } 
   if (findings.length > 0) return { root: null, findings };
   if (document === undefined || isEmpty(document)) return { root: null, findings: [refusal.emptyFile] };
   const conversion = new Conversion(text);
-  const root = conversion.node(document.contents, { start: 0, end: 0 });
+  const root = conversion.node(document.contents, FILE_START);
   return { root: conversion.findings.length > 0 ? null : root, findings: conversion.findings };
 }
 
@@ -116,7 +116,7 @@ class Conversion {
   private entries(map: YAMLMap<ParsedNode, ParsedNode | null>): Map<string, Entry> {
     const entries = new Map<string, Entry>();
     for (const pair of map.items) {
-      const key = spanOf(pair.key, { start: 0, end: 0 });
+      const key = spanOf(pair.key, FILE_START);
       const name = isScalar(pair.key) ? pair.key.value : undefined;
       if (typeof name !== 'string') {
         this.findings.push(refusal.keyNotText(key));

@@ -1,15 +1,17 @@
 import type { YAMLError } from 'yaml';
 import type { Finding } from '../diagnostics/finding.ts';
 import { lineSlip } from './line-slip.ts';
-import type { Span } from './span.ts';
+import { FILE_START, type Span } from './span.ts';
 
 /** Messages for YAML that cluster.yaml does not allow. */
 
+export const FIRST_KEYS = 'Begin with `cluster`, `starrocks`, `master_host` and `hosts`.';
+
 export const emptyFile: Finding = {
   code: 'E_FILE_EMPTY',
-  at: { start: 0, end: 0 },
+  at: FILE_START,
   message: 'The file has no content.',
-  hint: 'Begin with `cluster`, `starrocks`, `master_host` and `hosts`.',
+  hint: FIRST_KEYS,
 };
 
 export const secondDocument = (start: number): Finding => ({

@@ -9,3 +9,9 @@ export interface Placed<T> {
   readonly value: T;
   readonly at: Span;
 }
+
+/** The place of what stands nowhere in the file, or concerns all of it. */
+export const FILE_START: Span = { start: 0, end: 0 };
+
+/** Returns the number of the line that holds an offset, from 1. */
+export const lineAt = (text: string, offset: number): number => text.slice(0, offset).split('\n').length;

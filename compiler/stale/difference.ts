@@ -1,4 +1,6 @@
 import { hostFolder } from '../contract/address.ts';
+import { field, listAt } from '../contract/any-json.ts';
+import { parseJson } from '../contract/read-cluster-json.ts';
 import type { EmittedFile } from '../emit/host-folder.ts';
 import { DIGESTS } from '../emit/kept-digests.ts';
 import { sha256 } from '../emit/sha256.ts';
@@ -81,8 +83,8 @@ export function writtenFiles(previous: string | null): ReadonlyMap<string, strin
   const files = new Map<string, string | null>();
   if (previous === null) return files;
   for (const path of ['cluster.json', DIGESTS, 'README.md', ...Object.values(MONITORING)]) files.set(path, null);
-  for (const host of items(field(parsed(previous), 'hosts'))) {
-    for (const file of items(field(host, 'files'))) {
+  for (const host of listAt(parseJson(previous), 'hosts')) {
+    for (const file of listAt(host, 'files')) {
       const digest = field(file, 'sha256');
       files.set(
         `${hostFolder(String(field(host, 'address')))}/${field(file, 'path')}`,
@@ -92,16 +94,3 @@ export function writtenFiles(previous: string | null): ReadonlyMap<string, strin
   }
   return files;
 }
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
-const field = (value: unknown, name: string): unknown =>
-  typeof value === 'object' && value !== null ? (value as Record<string, unknown>)[name] : undefined;
-
-const items = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : []);

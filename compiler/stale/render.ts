@@ -1,4 +1,5 @@
 import { createTwoFilesPatch, FILE_HEADERS_ONLY } from 'diff';
+import { plural } from '../diagnostics/counted.ts';
 import { visible } from '../diagnostics/visible.ts';
 import type { EmittedFile } from '../emit/host-folder.ts';
 import type { Difference, FoundFile } from './difference.ts';
@@ -47,7 +48,7 @@ function patch(
 function advice(differences: readonly Difference[], { out, cluster }: { out: string; cluster: string }): string {
   const has = (...kinds: Difference['kind'][]) => differences.some(({ kind }) => kinds.includes(kind));
   return [
-    `${out} is stale: ${differences.length} ${differences.length === 1 ? 'file' : 'files'}.`,
+    `${out} is stale: ${plural(differences.length, 'file')}.`,
     ...(has('missing', 'edited', 'outdated', 'mode', 'dropped')
       ? [`Run \`npm run compile\` and commit the result: it writes every file again from ${cluster}.`]
       : []),
@@ -68,11 +69,9 @@ export function renderWritten(differences: readonly Difference[], out: string): 
     const key = `  ${sign} ${visible(folder !== undefined && sign !== '~' ? folder : path)}`;
     lines.set(key, (lines.get(key) ?? 0) + 1);
   }
-  const all = [...lines].map(([line, files]) => (line.endsWith('/') ? `${line} (${count(files)})` : line));
+  const all = [...lines].map(([line, files]) => (line.endsWith('/') ? `${line} (${plural(files, 'file')})` : line));
   const rest = all.length - SHOWN;
   return [`${out}:`, ...all.slice(0, SHOWN), ...(rest > 0 ? [`  and ${rest} more`] : [])]
     .map(line => `${line}\n`)
     .join('');
 }
-
-const count = (files: number): string => `${files} ${files === 1 ? 'file' : 'files'}`;

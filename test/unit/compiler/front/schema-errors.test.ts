@@ -57,6 +57,16 @@ const cases: readonly [string, string, readonly string[]][] = [
     ],
   ],
   [
+    'compute nodes by their short name',
+    withHost('cns: 2'),
+    ['8:40 E_UNKNOWN_KEY An entry of `hosts` has no key `cns`. | For a compute node, write `cn: true` at its host.'],
+  ],
+  [
+    'a compute node at the top level',
+    withLine('cn: true'),
+    ['8:1 E_UNKNOWN_KEY The file has no key `cn`. | For a compute node, write `cn: true` at its host.'],
+  ],
+  [
     'a merge key',
     withLine('defaults:\n  <<: { fe: none }'),
     [

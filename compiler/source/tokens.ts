@@ -1,0 +1,24 @@
+import { CST, Lexer } from 'yaml';
+
+/** The lexer adds these markers; they are not characters of the file. */
+const markers: readonly string[] = [CST.BOM, CST.DOCUMENT, CST.FLOW_END, CST.SCALAR];
+
+interface Token {
+  readonly token: string;
+  readonly offset: number;
+  /** It is the text of a value, whatever it begins with. */
+  readonly inScalar: boolean;
+}
+
+/** Splits YAML into its tokens, without parsing it. */
+export function* tokensOf(text: string): Generator<Token> {
+  let offset = 0;
+  let before = '';
+  for (const token of new Lexer().lex(text)) {
+    if (!markers.includes(token)) {
+      yield { token, offset, inScalar: before === CST.SCALAR };
+      offset += token.length;
+    }
+    before = token;
+  }
+}
