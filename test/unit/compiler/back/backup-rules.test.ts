@@ -1,15 +1,15 @@
 /** Prometheus' own tool reads what a backup writes, and the rules about it. Its time begins in 1970. */
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import { alerts } from '#compiler/monitoring/alerts.ts';
 import { backupTimes } from '#compiler/monitoring/backup-times.ts';
 import { overview } from '#compiler/monitoring/overview.ts';
 import { prometheusConfig } from '#compiler/monitoring/prometheus-config.ts';
 import { cluster } from './sample.ts';
+import { scratch } from './scratch.ts';
 
 const backup = { location: '', properties: {}, secrets: {}, every: '1d', prove: '2d', keep: 14 };
 const backedUp = { ...cluster(), backup };
@@ -24,12 +24,7 @@ const promtool = (...args: string[]) => spawnSync('promtool', args, { encoding: 
 const there = promtool('--version').status === 0;
 
 describe.skipIf(!there)('promtool', () => {
-  const root = mkdtempSync(join(tmpdir(), 'starrocks-ha-backup-rules-'));
-  afterAll(() => rmSync(root, { recursive: true }));
-  const save = (name: string, text: string): string => {
-    writeFileSync(join(root, name), text);
-    return join(root, name);
-  };
+  const { root, save } = scratch();
 
   /** @param times null: nobody has written the file */
   const fires = (times: Parameters<typeof backupTimes>[1] | null, minutes: number, alert: string | null) => {

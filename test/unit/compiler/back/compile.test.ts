@@ -1,14 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
-
-const text = `cluster: analytics
-starrocks: { version: 3.3.18 }
-master_host: 192.168.1.10
-hosts:
-  - 192.168.1.10
-  - 192.168.1.11
-  - 192.168.1.12
-`;
+import { three as text } from '../front/diagnose.ts';
 
 const compiled = (of = text, previous: string | null = null) => compile({ file: 'cluster.yaml', text: of, previous });
 

@@ -1,14 +1,10 @@
 /** What real Compose makes of the compiled files. */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
 import { emit } from '#compiler/emit/emit.ts';
 import { be, cluster, fe, folders, host, resources, ulimits } from './sample.ts';
-
-const root = mkdtempSync(join(tmpdir(), 'starrocks-ha-compose-'));
-afterAll(() => rmSync(root, { recursive: true }));
+import { scratch } from './scratch.ts';
 
 const compose = (...args: string[]) => spawnSync('docker', ['compose', ...args], { encoding: 'utf8' });
 const there = compose('version').status === 0;
@@ -54,16 +50,13 @@ const shapes = cluster({
   ],
 });
 
+const { root } = scratch(emit(shapes).files);
+
 it('docker compose is there where the lab is required', () => {
   expect(there || process.env['LAB'] !== 'required').toBe(true);
 });
 
 describe.skipIf(!there)('docker compose config', () => {
-  const { files } = emit(shapes);
-  for (const [path, { text }] of files) {
-    mkdirSync(dirname(join(root, path)), { recursive: true });
-    writeFileSync(join(root, path), text);
-  }
   const configOf = (address: string, ...args: string[]) =>
     compose('-f', join(root, 'hosts', address, 'docker-compose.yml'), 'config', ...args);
 

@@ -2,23 +2,13 @@ import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
-import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { FROM_CLUSTER_YAML } from '#compiler/emit/conf.ts';
 import { emit } from '#compiler/emit/emit.ts';
 import { identityKeys } from '#compiler/emit/env-files.ts';
 import { serviceDigest } from '#compiler/emit/service-digest.ts';
 import { Shared } from '#compiler/emit/shared.ts';
 import type { Cluster } from '#compiler/model/cluster.ts';
-import { be, cluster, fe, host, randomCluster, resources, ulimits, withHost } from './sample.ts';
-
-/** `192.168.1.10 starrocks-fe` → digest. */
-function digestsOf({ hosts }: ClusterJson): Record<string, string> {
-  return Object.fromEntries(
-    hosts.flatMap(({ address, fe: one, be: bes }) =>
-      [...(one === null ? [] : [one]), ...bes].map(({ name, digest }) => [`${address} ${name}`, digest]),
-    ),
-  );
-}
+import { be, cluster, digestsOf, fe, host, randomCluster, resources, ulimits, withHost } from './sample.ts';
 
 /** The services whose digest a change of the cluster changes, and those that come and go. */
 function changed(before: Cluster, after: Cluster): string[] {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
+import { digestsOf } from './sample.ts';
 
 const CLUSTER = `cluster: sales
 starrocks: { version: 3.5.20 }
@@ -31,17 +32,7 @@ function compiled(text: string, before: Generated | null = null): Generated {
   return { 'cluster.json': of('cluster.json'), 'digests.txt': of('digests.txt') };
 }
 
-const digests = ({ 'cluster.json': json }: Generated): Record<string, string> =>
-  Object.fromEntries(
-    JSON.parse(json).hosts.flatMap(({ address, fe, be }: { address: string; fe: Service; be: Service[] }) =>
-      [fe, ...be].map(({ name, digest }) => [`${address} ${name}`, digest]),
-    ),
-  );
-
-interface Service {
-  readonly name: string;
-  readonly digest: string;
-}
+const digests = ({ 'cluster.json': json }: Generated): Record<string, string> => digestsOf(JSON.parse(json));
 
 /** The services that a deploy would restart. */
 const restarted = (before: Generated, after: Generated): string[] => {

@@ -1,17 +1,15 @@
 /** Prometheus' own tool checks the compiled rules and the queries of the overview, with the times of production. */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import { alertRules } from '#compiler/monitoring/alert-rules.ts';
 import { monitoring } from '#compiler/monitoring/monitoring.ts';
 import { MONITORING } from '#compiler/monitoring/paths.ts';
 import { cluster } from './sample.ts';
+import { scratch } from './scratch.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'starrocks-ha-promtool-'));
-afterAll(() => rmSync(root, { recursive: true }));
+const { root, save } = scratch();
 
 const PROGRAM = 'promtool';
 const promtool = (...args: string[]) => spawnSync(PROGRAM, args, { encoding: 'utf8' });
@@ -293,10 +291,7 @@ it('promtool is there where the lab is required', () => {
 });
 
 describe.skipIf(!there)('promtool', () => {
-  for (const [path, text] of monitoring(cluster())) {
-    mkdirSync(dirname(join(root, path)), { recursive: true });
-    writeFileSync(join(root, path), text);
-  }
+  for (const [path, text] of monitoring(cluster())) save(path, text);
 
   it('accepts the configuration and the rules', () => {
     const checked = promtool('check', 'config', join(root, MONITORING.config));
@@ -305,8 +300,7 @@ describe.skipIf(!there)('promtool', () => {
   });
 
   function passes(test: object): void {
-    const file = join(root, 'test.yml');
-    writeFileSync(file, stringify({ rule_files: [join(root, MONITORING.alerts)], tests: [test] }));
+    const file = save('test.yml', stringify({ rule_files: [join(root, MONITORING.alerts)], tests: [test] }));
     expect(promtool('test', 'rules', file)).toMatchObject({ status: 0, stderr: '' });
   }
 

@@ -1,6 +1,4 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
@@ -9,6 +7,7 @@ import { emit } from '#compiler/emit/emit.ts';
 import { readme } from '#compiler/emit/readme.ts';
 import type { ClientProxy, Cluster } from '#compiler/model/cluster.ts';
 import { cluster, host, withHost } from './sample.ts';
+import { scratch } from './scratch.ts';
 
 const AT = '192.168.1.10';
 const proxy: ClientProxy = { address: null, port: 3306, http_port: 8080, hosts: [AT, '192.168.1.11'] };
@@ -84,13 +83,12 @@ describe('the proxy of clients', () => {
   });
 
   const isThere = spawnSync('haproxy', ['-v']).status === 0 || process.env['LAB'] === 'required';
+  const { root } = scratch(emit(proxied()).files);
   it.skipIf(!isThere)('has a configuration that HAProxy accepts', () => {
-    const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-haproxy-'));
-    for (const name of ['haproxy.cfg', 'leaders.lua'])
-      writeFileSync(join(folder, name), textOf(proxied(), `conf/haproxy/${name}`));
+    const folder = join(root, 'hosts', AT, 'conf/haproxy');
     const env = { ...process.env, CONFIG: folder };
     const checked = spawnSync('haproxy', ['-c', '-f', 'haproxy.cfg'], { cwd: folder, env, encoding: 'utf8' });
-    rmSync(folder, { recursive: true });
+
     expect(checked).toMatchObject({ status: 0, stderr: '' });
   });
 });

@@ -1,20 +1,14 @@
 /** Clusters as the rules let them through: small hand-made ones, and random ones. */
 import fc from 'fast-check';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { Be, Cluster, Fe, Host, Monitoring } from '#compiler/model/cluster.ts';
-import { readCluster } from '#compiler/read.ts';
+import { three as threeHosts } from '../front/diagnose.ts';
+import { clusterOf } from '../front/reading.ts';
 
-const { cluster: three } = readCluster({
-  file: 'cluster.yaml',
-  text: `cluster: analytics
-starrocks: { version: 3.3.18 }
-master_host: 192.168.1.10
-hosts: [192.168.1.10, 192.168.1.11, 192.168.1.12]
-`,
-  previous: undefined,
-});
-const first = three?.hosts[0];
+const three = clusterOf(threeHosts);
+const first = three.hosts[0];
 const [firstFe, firstBe] = [first?.fe, first?.be[0]];
-if (three === null || first === undefined || firstFe == null || firstBe === undefined) throw new Error('no sample');
+if (first === undefined || firstFe == null || firstBe === undefined) throw new Error('no sample');
 const { ports } = firstBe;
 
 /** Settings of a machine of which cluster.yaml says nothing. */
@@ -112,3 +106,11 @@ export const randomCluster: fc.Arbitrary<Cluster> = fc
     );
     return cluster({ hosts: built, master_host: built[0]?.address ?? '' });
   });
+
+/** `192.168.1.10 starrocks-fe` → digest, for every service. */
+export const digestsOf = ({ hosts }: ClusterJson): Record<string, string> =>
+  Object.fromEntries(
+    hosts.flatMap(({ address, fe, be, tools = [] }) =>
+      [...(fe === null ? [] : [fe]), ...be, ...tools].map(({ name, digest }) => [`${address} ${name}`, digest]),
+    ),
+  );

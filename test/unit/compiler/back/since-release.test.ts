@@ -6,6 +6,7 @@ import { diffLines } from 'diff';
 import { buildSync } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Compiled, compile } from '#compiler/compile.ts';
+import { digestsOf } from './sample.ts';
 
 /**
  * A changed file restarts nodes of every cluster at the next deploy after an update. So this compares what the released
@@ -180,11 +181,7 @@ const RELEASES = ['3.3.18', '3.4.10', '3.5.20', '4.0.16', '4.1.8', '4.2.0'];
 
 const digests = (compiled: Compiled): Record<string, string> => {
   if (compiled.clusterJson === null) throw new Error(JSON.stringify(compiled.diagnostics));
-  return Object.fromEntries(
-    compiled.clusterJson.hosts.flatMap(({ address, fe, be, tools = [] }) =>
-      [...(fe === null ? [] : [fe]), ...be, ...tools].map(({ name, digest }) => [`${address} ${name}`, digest]),
-    ),
-  );
+  return digestsOf(compiled.clusterJson);
 };
 
 /** The first compile of this release in a repository that another one has compiled. */

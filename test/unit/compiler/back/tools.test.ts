@@ -1,14 +1,13 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import { emit } from '#compiler/emit/emit.ts';
 import { readme } from '#compiler/emit/readme.ts';
 import type { Cluster, Monitoring } from '#compiler/model/cluster.ts';
 import { cluster, host, monitoring, withHost } from './sample.ts';
+import { scratch } from './scratch.ts';
 
 const WATCHER = '192.168.1.20';
 
@@ -134,12 +133,7 @@ const checkers = [
 ] as const;
 
 describe('the compiled files', () => {
-  const root = mkdtempSync(join(tmpdir(), 'starrocks-ha-tools-'));
-  afterAll(() => rmSync(root, { recursive: true }));
-  for (const [path, { text }] of emit(watched()).files) {
-    mkdirSync(dirname(join(root, path)), { recursive: true });
-    writeFileSync(join(root, path), text);
-  }
+  const { root } = scratch(emit(watched()).files);
 
   for (const [path, program, ...args] of checkers) {
     const there = spawnSync(program, ['--version']).status === 0 || process.env['LAB'] === 'required';

@@ -2,9 +2,9 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { inCleanForm } from '#compiler/forms/format.ts';
 import { toldForms } from '#compiler/forms/told.ts';
-import { readCluster } from '#compiler/read.ts';
 import { nameCharacter } from '#compiler/source/character-name.ts';
 import { diagnose, three, withLine } from './diagnose.ts';
+import { read } from './reading.ts';
 
 const utf16 = (text: string): Buffer => Buffer.from(text, 'utf16le');
 
@@ -87,11 +87,6 @@ describe('a character that only looks right', () => {
     ]);
   });
 });
-
-const read = (text: string) => {
-  const { cluster, diagnostics, taken } = readCluster({ file: 'cluster.yaml', text, previous: undefined });
-  return { cluster, diagnostics, taken };
-};
 
 /** Characters of YAML, and what web pages, word processors, chats and input methods make of them. */
 const alike: Readonly<Record<string, readonly string[]>> = {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { compile } from '#compiler/compile.ts';
 import { diagnose } from './diagnose.ts';
+import { compiledQuietly } from './reading.ts';
 
 const bucket =
   '{ location: "s3://backups/a", properties: { aws.s3.region: eu-central-1 }, secrets: { aws.s3.access_key: ID, aws.s3.secret_key: KEY } }';
@@ -13,22 +13,16 @@ hosts: [192.168.1.10, 192.168.1.11, 192.168.1.12]
 backup: ${backup}
 ${more}`;
 
-const compiled = (text: string) => {
-  const { files, clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
-  expect(diagnostics).toEqual([]);
-  return { clusterJson, files: new Map([...(files ?? [])].map(([path, one]) => [path, one.text])) };
-};
-
 it('the place of backups reaches the Action, and no machine', () => {
-  const [without, having] = [compiled(file().replace(/^backup:.*$/m, '')), compiled(file())];
-  expect(having.clusterJson?.backup).toEqual({
+  const [without, having] = [compiledQuietly(file().replace(/^backup:.*$/m, '')), compiledQuietly(file())];
+  expect(having.clusterJson.backup).toEqual({
     location: 's3://backups/a',
     properties: { 'aws.s3.region': 'eu-central-1' },
     secrets: { 'aws.s3.access_key': 'ID', 'aws.s3.secret_key': 'KEY' },
     ...{ every: '1d', prove: '7d', keep: 14 },
   });
-  expect(having.clusterJson?.hosts).toEqual(without.clusterJson?.hosts);
-  const changed = [...having.files].filter(([path, text]) => without.files.get(path) !== text).map(([path]) => path);
+  expect(having.clusterJson.hosts).toEqual(without.clusterJson.hosts);
+  const changed = [...having.texts].filter(([path, text]) => without.texts.get(path) !== text).map(([path]) => path);
   expect(changed.filter(path => path.startsWith('hosts/'))).toEqual([]);
 });
 

@@ -1,10 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { feConf } from '#compiler/emit/conf.ts';
-import { readCluster } from '#compiler/read.ts';
-import { diagnose, withHost, withLine } from './diagnose.ts';
+import { saidOf, withHost } from './diagnose.ts';
+import { read } from './reading.ts';
 
-const said = (release: string, conf: string): string[] =>
-  diagnose(withLine(`defaults: { ${conf} }`).replace(/version: [\d.]+/, `version: ${release}`));
+const said = (release: string, conf: string): string[] => saidOf(conf, release);
 
 describe('a conf key that would lock the deploy out', () => {
   it.each([
@@ -108,11 +107,9 @@ describe('a secret in the file', () => {
 
 describe('JVM options', () => {
   it('reach the conf of the services that they are for, a host’s own instead of the default', () => {
-    const { cluster } = readCluster({
-      file: 'cluster.yaml',
-      text: `${withHost('be_java_options: -Xmx2g')}defaults: { fe_java_options: -Da=b   -Dc=d, be_java_options: -Xmx1g }\n`,
-      previous: undefined,
-    });
+    const { cluster } = read(
+      `${withHost('be_java_options: -Xmx2g')}defaults: { fe_java_options: -Da=b   -Dc=d, be_java_options: -Xmx1g }\n`,
+    );
     expect(feConf({}, cluster?.hosts[0]?.fe_java_options)).toContain(' -Da=b -Dc=d"\n');
     expect(cluster?.hosts.map(host => host.be_java_options)).toEqual(['-Xmx1g', '-Xmx1g', '-Xmx1g', '-Xmx2g']);
   });

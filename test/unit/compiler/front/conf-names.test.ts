@@ -1,7 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { diagnose, withLine } from './diagnose.ts';
-
-const said = (conf: string): string[] => diagnose(withLine(`defaults: { ${conf} }`));
+import { saidOf } from './diagnose.ts';
 
 describe('a conf line that StarRocks would ignore', () => {
   it.each([
@@ -15,8 +13,8 @@ describe('a conf line that StarRocks would ignore', () => {
     ['be_conf: { max_compaction_concurency: 4 }', '| Did you mean `max_compaction_concurrency`?'],
     ['be_conf: { web_server_port: 8040 }', '| Did you mean `webserver_port`? Write `be_http_port` under `ports`.'],
   ])('is a warning with the way out: %s', (conf, message) => {
-    expect(said(conf)).toEqual([expect.stringMatching(/ W_CONF_KEY StarRocks ignores `/)]);
-    expect(said(conf)[0]).toContain(message);
+    expect(saidOf(conf)).toEqual([expect.stringMatching(/ W_CONF_KEY StarRocks ignores `/)]);
+    expect(saidOf(conf)[0]).toContain(message);
   });
 
   it.each([
@@ -27,7 +25,7 @@ describe('a conf line that StarRocks would ignore', () => {
     // A release that is newer than this program may have it.
     'be_conf: { enable_something_of_next_year: true }',
   ])('is none of these: %s', conf => {
-    expect(said(conf)).toEqual([]);
+    expect(saidOf(conf)).toEqual([]);
   });
 });
 
@@ -40,14 +38,14 @@ describe('a conf line with a number', () => {
     ['be_conf: { chunk_reserved_bytes_limit: 20% }', 'a BE does not start with `20%`. | Write a number.'],
     ['fe_conf: { qe_max_connection: many }', 'an FE does not start with `many`.'],
   ])('is refused with a text, with which the node would not start: %s', (conf, message) => {
-    expect(said(conf)).toEqual([expect.stringMatching(/ E_TYPE /)]);
-    expect(said(conf)[0]).toContain(message);
+    expect(saidOf(conf)).toEqual([expect.stringMatching(/ E_TYPE /)]);
+    expect(saidOf(conf)[0]).toContain(message);
   });
 
   it.each([
     'be_conf: { query_cache_capacity: 10737418240, storage_page_cache_limit: 20%, datacache_mem_size: 32G }',
     'fe_conf: { tablet_sched_balance_load_disk_safe_threshold: 0.5, consistency_check_start_time: "04" }',
   ])('is fine with a number, and others with a text: %s', conf => {
-    expect(said(conf).filter(line => line.includes(' E_'))).toEqual([]);
+    expect(saidOf(conf).filter(line => line.includes(' E_'))).toEqual([]);
   });
 });

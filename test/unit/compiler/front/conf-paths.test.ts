@@ -1,7 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { diagnose, withLine } from './diagnose.ts';
-
-const said = (conf: string): string[] => diagnose(withLine(`defaults: { ${conf} }`));
+import { diagnose, saidOf, withLine } from './diagnose.ts';
 
 describe('a path in a conf file', () => {
   it.each([
@@ -27,8 +25,8 @@ describe('a path in a conf file', () => {
     ],
     ['be_conf: { x: /opt/starrocks/be/storage-old }', '`x` is `/opt/starrocks/be/storage-old`'],
   ])('that no container has is refused: %s', (conf, message) => {
-    expect(said(conf)).toEqual([expect.stringMatching(/ E_CONF_PATH /)]);
-    expect(said(conf)[0]).toContain(message);
+    expect(saidOf(conf)).toEqual([expect.stringMatching(/ E_CONF_PATH /)]);
+    expect(saidOf(conf)[0]).toContain(message);
   });
 
   it.each([
@@ -39,7 +37,7 @@ describe('a path in a conf file', () => {
     'fe_conf: { x: a/b, y: "hdfs://ns/a" }',
     'fe_conf: { small_file_dir: "${STARROCKS_HOME}/small_files" }, be_conf: { user_function_dir: "${STARROCKS_HOME}/lib/udf" }',
   ])('that is mounted, or part of the image, passes: %s', conf => {
-    expect(said(conf)).toEqual([]);
+    expect(saidOf(conf)).toEqual([]);
   });
 });
 

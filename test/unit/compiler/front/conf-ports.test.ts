@@ -1,9 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { compile } from '#compiler/compile.ts';
-import { readCluster } from '#compiler/read.ts';
-import { diagnose, withHost, withLine } from './diagnose.ts';
-
-const read = (text: string) => readCluster({ file: 'cluster.yaml', text, previous: undefined }).cluster;
+import { diagnose, saidOf, withDefaults, withHost, withLine } from './diagnose.ts';
+import { clusterOf, compiled } from './reading.ts';
 
 const two = (instances: string): string =>
   withHost(`be: { count: 2, instances: ${instances} }, be_conf: { arrow_flight_port: 9419, a: 1, b: 1 }`);
@@ -12,7 +9,7 @@ describe('settings of one BE instance', () => {
   it('stand before those of its host, and those before the defaults', () => {
     const text = `${two('[{}, { be_conf: { arrow_flight_port: 9420, b: 2 } }]')}defaults: { be_conf: { a: 0, c: 0 } }\n`;
     expect(diagnose(text).filter(line => !line.includes('N_PORT_MOVED'))).toEqual([]);
-    expect(read(text)?.hosts[3]?.be.map(({ conf }) => conf)).toEqual([
+    expect(clusterOf(text).hosts[3]?.be.map(({ conf }) => conf)).toEqual([
       { arrow_flight_port: '9419', a: '1', b: '1', c: '0' },
       { arrow_flight_port: '9420', a: '1', b: '2', c: '0' },
     ]);
@@ -43,28 +40,25 @@ describe('a port that a conf file opens', () => {
       '`cloud_native_meta_port` of the FE is 6090',
     ],
   ])('is taken: %s', (conf, message) => {
-    const found = diagnose(withLine(`defaults: { ${conf} }`));
+    const found = saidOf(`${conf}`);
     expect(found).toEqual([expect.stringMatching(/ E_PORT_COLLISION /)]);
     expect(found[0]).toContain(message === '`enable_https`' ? '`https_port` of the FE is 8443' : message);
   });
 
   it('makes way for nobody: a new BE gets the next port', () => {
     const text = withLine('defaults: { fe_conf: { https_port: 8040 } }');
-    expect(read(text)?.hosts[0]?.be[0]?.ports.be_http_port).toBe(8041);
+    expect(clusterOf(text).hosts[0]?.be[0]?.ports.be_http_port).toBe(8041);
   });
 
   it('is a port, or -1 for none', () => {
-    expect(
-      diagnose(withLine('defaults: { be_conf: { arrow_flight_port: -1 }, fe_conf: { arrow_flight_port: 0 } }')),
-    ).toEqual([]);
-    expect(diagnose(withLine('defaults: { be_conf: { arrow_flight_port: 94190 } }'))).toEqual([
+    expect(saidOf('be_conf: { arrow_flight_port: -1 }, fe_conf: { arrow_flight_port: 0 }')).toEqual([]);
+    expect(saidOf('be_conf: { arrow_flight_port: 94190 }')).toEqual([
       '8:43 E_RANGE `arrow_flight_port` is not a port. | Write a number from 1 to 65535.',
     ]);
   });
 
   it('stands in cluster.json, so that a deploy finds who else uses it; without one, nothing does', () => {
-    const of = (conf: string) =>
-      compile({ file: 'cluster.yaml', text: withLine(`defaults: { ${conf} }`), previous: null }).clusterJson?.hosts[0];
+    const of = (conf: string) => compiled(withDefaults(conf)).clusterJson.hosts[0];
     const host = of('fe_conf: { arrow_flight_port: 9408 }, be_conf: { arrow_flight_port: 9419 }');
     expect(host?.fe?.conf_ports).toEqual({ arrow_flight_port: 9408 });
     expect(host?.be[0]?.conf_ports).toEqual({ arrow_flight_port: 9419 });

@@ -1,14 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { parse } from 'yaml';
 import { compile } from '#compiler/compile.ts';
-import { diagnose, withLine } from './diagnose.ts';
+import { diagnose, saidOf, withLine } from './diagnose.ts';
+import { compiledQuietly } from './reading.ts';
 import { wayOut } from './to-the-end.ts';
 
+const AT = '192.168.1.10';
 const line = 'defaults: { fe_secrets: { ssl_keystore_password: KEYSTORE } }';
 
 describe('a conf value with a variable', () => {
   it('is refused, because StarRocks would not start, and may come from the run', () => {
-    const [only, ...more] = diagnose(withLine('defaults: { fe_conf: { bind_pattern: "uid=${USER},ou=people" } }'));
+    const [only, ...more] = saidOf('fe_conf: { bind_pattern: "uid=${USER},ou=people" }');
     expect(only).toMatch(
       / E_CHARACTER StarRocks would look for `\$\{USER\}` .* `fe_secrets: { bind_pattern: BIND_PATTERN }`\.$/,
     );
@@ -18,17 +19,15 @@ describe('a conf value with a variable', () => {
 
 describe('a secret line of a conf file', () => {
   it('has a variable that a script fills, and git has only the name of the run’s variable', () => {
-    const { files, clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text: withLine(line), previous: null });
-    expect(diagnostics).toEqual([]);
-    const read = (path: string) => files?.get(`hosts/192.168.1.10/${path}`)?.text ?? '';
-    expect(read('conf/fe/fe.conf')).toContain('\nssl_keystore_password = ${SECRET_SSL_KEYSTORE_PASSWORD}\n');
-    const { services } = parse(read('docker-compose.yml'));
-    expect(services['starrocks-fe'].command).toEqual([
+    const { fileOf, servicesOf, clusterJson } = compiledQuietly(withLine(line));
+    expect(fileOf(AT, 'conf/fe/fe.conf')).toContain('\nssl_keystore_password = ${SECRET_SSL_KEYSTORE_PASSWORD}\n');
+
+    expect(servicesOf(AT)['starrocks-fe'].command).toEqual([
       ...['bash', '/opt/starrocks/run/bin/with-secrets.sh', '/opt/starrocks/run/state/fe/secrets'],
       ...['bash', '/opt/starrocks/run/bin/fe-entrypoint.sh'],
     ]);
-    expect(clusterJson?.hosts[0]?.fe?.secrets).toEqual({ SECRET_SSL_KEYSTORE_PASSWORD: 'KEYSTORE' });
-    expect(clusterJson?.hosts[0]?.be[0]).not.toHaveProperty('secrets');
+    expect(clusterJson.hosts[0]?.fe?.secrets).toEqual({ SECRET_SSL_KEYSTORE_PASSWORD: 'KEYSTORE' });
+    expect(clusterJson.hosts[0]?.be[0]).not.toHaveProperty('secrets');
   });
 
   it('must name a variable: the secret itself is refused and not repeated', () => {
@@ -39,7 +38,7 @@ describe('a secret line of a conf file', () => {
   });
 
   it('obeys the rules of the conf file, and stands there once', () => {
-    expect(diagnose(withLine('defaults: { be_secrets: { be_port: A } }'))).toEqual([
+    expect(saidOf('be_secrets: { be_port: A }')).toEqual([
       expect.stringContaining('E_CONF_KEY `be_port` is written by the compiler'),
     ]);
     const twice = 'defaults: { fe_conf: { ldap: a }, fe_secrets: { ldap: A } }';
@@ -53,15 +52,13 @@ describe('a secret environment variable', () => {
   const variables = withLine('defaults: { be_env: { TZ: UTC }, be_secrets: { AWS_SECRET_ACCESS_KEY: S3_KEY } }');
 
   it('stands in neither docker-compose.yml nor be.conf', () => {
-    const { files, clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text: variables, previous: null });
-    expect(diagnostics).toEqual([]);
-    const read = (path: string) => files?.get(`hosts/192.168.1.10/${path}`)?.text ?? '';
-    expect(parse(read('docker-compose.yml')).services['starrocks-be']).toMatchObject({
+    const { fileOf, servicesOf, clusterJson } = compiledQuietly(variables);
+    expect(servicesOf(AT)['starrocks-be']).toMatchObject({
       command: expect.arrayContaining(['/opt/starrocks/run/state/be/secrets']),
       environment: ['TZ=UTC'],
     });
-    expect(read('conf/be/be.conf')).not.toMatch(/AWS|S3_KEY/);
-    expect(clusterJson?.hosts[0]?.be[0]?.secrets).toEqual({ AWS_SECRET_ACCESS_KEY: 'S3_KEY' });
+    expect(fileOf(AT, 'conf/be/be.conf')).not.toMatch(/AWS|S3_KEY/);
+    expect(clusterJson.hosts[0]?.be[0]?.secrets).toEqual({ AWS_SECRET_ACCESS_KEY: 'S3_KEY' });
   });
 
   it.each([
@@ -69,11 +66,11 @@ describe('a secret environment variable', () => {
     ['JAVA_TOOL_OPTIONS: A', 'would be in the log: every JVM prints it when it starts.'],
     ['AWS_SESSION_TOKEN: eyJhbGciOi', 'E_PASSWORD `AWS_SESSION_TOKEN` must name an environment variable of the run'],
   ])('is refused as %s', (written, said) => {
-    expect(diagnose(withLine(`defaults: { fe_secrets: { ${written} } }`))).toEqual([expect.stringContaining(said)]);
+    expect(saidOf(`fe_secrets: { ${written} }`)).toEqual([expect.stringContaining(said)]);
   });
 
   it('is named by the refusal of one that everybody can read', () => {
-    const [said] = diagnose(withLine('defaults: { be_env: { AWS_SECRET_ACCESS_KEY: geheim } }'));
+    const [said] = saidOf('be_env: { AWS_SECRET_ACCESS_KEY: geheim }');
     expect(said).toContain('E_CONF_SECRET `AWS_SECRET_ACCESS_KEY` holds a secret');
     expect(said).toContain('Write `be_secrets: { AWS_SECRET_ACCESS_KEY: AWS_SECRET_ACCESS_KEY }` instead.');
   });
@@ -109,9 +106,7 @@ describe('a secret that is written into the file', () => {
     'ghp_0123456789abcdefghijklmnopqrstuvwxyz',
     'http://ops:geheim@proxy.internal:3128',
   ])('is known by its form under any key: %s', value => {
-    const [said] = diagnose(withLine(`defaults: { fe_conf: { some_setting: "${value}" } }`)).filter(line =>
-      / E_/.test(line),
-    );
+    const [said] = saidOf(`fe_conf: { some_setting: "${value}" }`).filter(line => / E_/.test(line));
     expect(said).toContain('E_CONF_SECRET `some_setting` holds a secret');
     expect(said).not.toContain(value);
   });

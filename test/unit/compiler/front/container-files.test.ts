@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { parse } from 'yaml';
-import { compile } from '#compiler/compile.ts';
-import { diagnose, three, withLine } from './diagnose.ts';
+import { diagnose, saidOf, three, withLine } from './diagnose.ts';
+import { compiled, compiledQuietly } from './reading.ts';
 
 const xml = `<configuration>
   <!-- $HOME, "quotes" and 'others' # stay -->
@@ -12,30 +11,20 @@ const xml = `<configuration>
 const inDefaults = (key: string, name: string, text: string): string =>
   `${three}defaults:\n  ${key}:\n    ${name}: |\n${text.replace(/^(?=.)/gm, '      ')}`;
 
-const compiled = (text: string) => {
-  const { files, clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
-  const read = (path: string) => files?.get(`hosts/192.168.1.10/${path}`)?.text;
-  return {
-    read,
-    services: parse(read('docker-compose.yml') ?? '{}').services,
-    host: clusterJson?.hosts[0],
-    diagnostics,
-  };
-};
+const AT = '192.168.1.10';
 
 describe('a file beside the conf', () => {
   it('has the text of cluster.yaml, character by character, and belongs to its service', () => {
-    const { read, services, host, diagnostics } = compiled(inDefaults('fe_files', 'hdfs-site.xml', xml));
-    expect(diagnostics).toEqual([]);
-    expect(read('files/fe/conf/hdfs-site.xml')).toBe(xml);
+    const { fileOf, servicesOf, clusterJson } = compiledQuietly(inDefaults('fe_files', 'hdfs-site.xml', xml));
+    expect(fileOf(AT, 'files/fe/conf/hdfs-site.xml')).toBe(xml);
     const mount = './files/fe/conf/hdfs-site.xml:/opt/starrocks/fe/conf/hdfs-site.xml:ro';
-    expect(services['starrocks-fe'].volumes).toContain(mount);
-    expect(JSON.stringify(services['starrocks-be'])).not.toContain('hdfs-site');
-    expect(host?.files.find(({ path }) => path.startsWith('files/'))?.service).toBe('starrocks-fe');
+    expect(servicesOf(AT)['starrocks-fe'].volumes).toContain(mount);
+    expect(JSON.stringify(servicesOf(AT)['starrocks-be'])).not.toContain('hdfs-site');
+    expect(clusterJson.hosts[0]?.files.find(({ path }) => path.startsWith('files/'))?.service).toBe('starrocks-fe');
   });
 
   it('is mounted from the machine where it lies there, and must be there', () => {
-    const { services, read } = compiled(
+    const { servicesOf, texts } = compiled(
       withLine('defaults: { fe_files: { keystore.p12: /etc/sr/k.p12 }, be_files: { /etc/krb5.conf: /etc/krb5.conf } }'),
     );
     const of = (source: string, target: string) => ({
@@ -44,9 +33,11 @@ describe('a file beside the conf', () => {
       target,
       bind: { create_host_path: false },
     });
-    expect(services['starrocks-fe'].volumes.at(-1)).toEqual(of('/etc/sr/k.p12', '/opt/starrocks/fe/conf/keystore.p12'));
-    expect(services['starrocks-be'].volumes.at(-1)).toEqual(of('/etc/krb5.conf', '/etc/krb5.conf'));
-    expect(read('files/fe/conf/keystore.p12')).toBeUndefined();
+    expect(servicesOf(AT)['starrocks-fe'].volumes.at(-1)).toEqual(
+      of('/etc/sr/k.p12', '/opt/starrocks/fe/conf/keystore.p12'),
+    );
+    expect(servicesOf(AT)['starrocks-be'].volumes.at(-1)).toEqual(of('/etc/krb5.conf', '/etc/krb5.conf'));
+    expect(texts.get(`hosts/${AT}/files/fe/conf/keystore.p12`)).toBeUndefined();
   });
 
   it('is one for all BEs of a machine, and its text changes the digest of each', () => {
@@ -55,7 +46,7 @@ describe('a file beside the conf', () => {
         'defaults:\n',
         'defaults:\n  be: { count: 2 }\n',
       );
-      return compiled(file).host?.be.map(({ digest }) => digest);
+      return compiled(file).clusterJson.hosts[0]?.be.map(({ digest }) => digest);
     };
     const [before, after] = [digests('[a]\n'), digests('[b]\n')];
     expect(before?.filter((digest, index) => digest === after?.[index])).toEqual([]);
@@ -79,7 +70,7 @@ describe('a file beside the conf', () => {
     ['a.xml: /etc/../a.xml', 'E_FILE_CONTENT `/etc/../a.xml` is not the plain form of a path.'],
     ['a.xml: "/etc/a b:c"', 'E_FILE_CONTENT `/etc/a b:c` is not the plain form of a path.'],
   ])('is refused, and says what to write instead: %s', (line, message) => {
-    expect(diagnose(withLine(`defaults: { fe_files: { ${line} } }`))).toEqual([expect.stringContaining(message)]);
+    expect(saidOf(`fe_files: { ${line} }`)).toEqual([expect.stringContaining(message)]);
   });
 
   it.each([

@@ -1,5 +1,5 @@
-import { readCluster } from '#compiler/read.ts';
 import { refusedNext } from './follow-hint.ts';
+import { read } from './reading.ts';
 
 const head = 'cluster: analytics\nstarrocks: { version: 3.3.18 }\nmaster_host: 192.168.1.10\n';
 
@@ -17,6 +17,10 @@ export const withLine = (line: string): string => `${three}${line}\n`;
 export const withHost = (keys: string): string =>
   withHosts('192.168.1.10', '192.168.1.11', '192.168.1.12', `{ address: 192.168.1.13, fe: none, ${keys} }`);
 
+/** The same with these keys in `defaults`, in line 8. */
+export const withDefaults = (keys: string, release = '3.3.18'): string =>
+  `${withVersion(release)}defaults: { ${keys} }\n`;
+
 export const withVersion = (version: string): string => three.replace('3.3.18', version);
 
 /**
@@ -24,7 +28,7 @@ export const withVersion = (version: string): string => three.replace('3.3.18', 
  * @throws if somebody who does what a hint says would be refused for it
  */
 export function diagnose(text: string | Uint8Array, previous?: unknown): string[] {
-  const { diagnostics } = readCluster({ file: 'cluster.yaml', text, previous });
+  const { diagnostics } = read(text, previous);
   const misleading = diagnostics.flatMap(one => refusedNext(text, one, diagnostics, previous));
   if (misleading.length > 0) throw new Error(misleading.join('\n'));
   return diagnostics.map(({ line, column, code, message, hint, related = [] }) => {
@@ -32,3 +36,6 @@ export function diagnose(text: string | Uint8Array, previous?: unknown): string[
     return `${line}:${column} ${code} ${message} | ${hint}${places}`;
   });
 }
+
+/** All that is said about a file with these keys in `defaults`. */
+export const saidOf = (keys: string, release?: string): string[] => diagnose(withDefaults(keys, release));

@@ -1,13 +1,12 @@
 import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { readCluster } from '#compiler/read.ts';
 import { withLine } from './diagnose.ts';
 import { meanings, places } from './meanings.ts';
+import { read } from './reading.ts';
 import { underlined } from './underlined.ts';
 
-const compiles = (text: string): boolean =>
-  readCluster({ file: 'cluster.yaml', text, previous: undefined }).cluster !== null;
+const compiles = (text: string): boolean => read(text).cluster !== null;
 
 describe('an editor accepts what the compiler accepts', () => {
   it.each(meanings)('%s: %s', (place, clean, forms) => {

@@ -1,17 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { beEnv, feEnv } from '#compiler/emit/env-files.ts';
-import { readCluster } from '#compiler/read.ts';
 import { isReserved } from '#compiler/rules/environment.ts';
 import { be, cluster, fe, host } from '../back/sample.ts';
-import { diagnose, withHost, withLine } from './diagnose.ts';
-
-const read = (text: string) => readCluster({ file: 'cluster.yaml', text, previous: undefined }).cluster;
+import { diagnose, saidOf, withHost, withLine } from './diagnose.ts';
+import { clusterOf } from './reading.ts';
 
 describe('environment variables', () => {
   it('reach the service that they are for, a host’s own beside those of `defaults`', () => {
-    const hosts = read(
+    const hosts = clusterOf(
       `${withHost('be_env: { TZ: UTC, EMPTY: "" }')}defaults: { fe_env: { TZ: Asia/Shanghai }, be_env: { TZ: Asia/Shanghai, AWS_REGION: eu-central-1 } }\n`,
-    )?.hosts;
+    ).hosts;
     expect(hosts?.[0]?.fe_env).toEqual({ TZ: 'Asia/Shanghai' });
     expect(hosts?.[0]?.be_env).toEqual({ TZ: 'Asia/Shanghai', AWS_REGION: 'eu-central-1' });
     expect(hosts?.[3]?.be_env).toEqual({ TZ: 'UTC', AWS_REGION: 'eu-central-1', EMPTY: '' });
@@ -20,7 +18,7 @@ describe('environment variables', () => {
   it('keep every character that a person can type, and every digit', () => {
     const text = withLine(`defaults: { fe_env: { A: '$x "y" \`z\` \\ #', B: 1.10, C: true, http_proxy: http://p:1 } }`);
     expect(diagnose(text)).toEqual([]);
-    expect(read(text)?.hosts[0]?.fe_env).toEqual({
+    expect(clusterOf(text).hosts[0]?.fe_env).toEqual({
       A: '$x "y" `z` \\ #',
       B: '1.10',
       C: 'true',
@@ -41,7 +39,7 @@ describe('environment variables', () => {
     ['PATH', 'would hide the programs of the image. | Delete the line.'],
     ['"A B"', 'is not the name of an environment variable. | A name holds letters, digits and `_`.'],
   ])('%s is refused, and says why', (name, words) => {
-    const [first] = diagnose(withLine(`defaults: { fe_env: { ${name}: a } }`));
+    const [first] = saidOf(`fe_env: { ${name}: a }`);
     expect(first).toBe(`8:23 E_ENVIRONMENT \`${name.replaceAll('"', '')}\` ${words}`);
   });
 
@@ -56,7 +54,7 @@ describe('environment variables', () => {
   });
 
   it('with a secret are refused: the file is in git', () => {
-    expect(diagnose(withLine('defaults: { be_env: { AWS_SECRET_ACCESS_KEY: a, AWS_ACCESS_KEY_ID: b } }'))).toEqual([
+    expect(saidOf('be_env: { AWS_SECRET_ACCESS_KEY: a, AWS_ACCESS_KEY_ID: b }')).toEqual([
       expect.stringContaining('E_CONF_SECRET `AWS_SECRET_ACCESS_KEY` holds a secret'),
     ]);
   });

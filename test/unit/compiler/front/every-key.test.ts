@@ -1,11 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { renderForTerminal } from '#compiler/diagnostics/terminal.ts';
-import { readCluster } from '#compiler/read.ts';
 import { schemaKeys } from '#compiler/schema/keys.ts';
 import { everyKey, shared } from './every-key.ts';
-
-const read = (text: string) => readCluster({ file: 'cluster.yaml', text, previous: undefined });
+import { read } from './reading.ts';
 
 describe('a file with every key', () => {
   it('is a cluster about which nothing is said but that one key has no effect', () => {

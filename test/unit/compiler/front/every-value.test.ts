@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { isMap, isScalar, isSeq, parseDocument } from 'yaml';
 import { inCleanForm } from '#compiler/forms/format.ts';
-import { readCluster } from '#compiler/read.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
 import { resolve, type SchemaNode, typesOf } from '#compiler/schema/keys.ts';
 import { everyKey, shared } from './every-key.ts';
+import { meaningOf } from './reading.ts';
 import { underlined } from './underlined.ts';
 
 type Forms = (value: string) => readonly string[];
@@ -77,11 +77,6 @@ function valuesOf(node: unknown, reference: SchemaNode, path: Value['path'] = []
   return kind === undefined ? [] : [{ path, value, forms: [...(formsOf[kind]?.(value) ?? []), ...always(value)] }];
 }
 
-const read = (text: string) => {
-  const { cluster, diagnostics, taken } = readCluster({ file: 'cluster.yaml', text, previous: undefined });
-  return { cluster, taken, errors: diagnostics.filter(({ severity }) => severity === 'error') };
-};
-
 describe.each([
   ['with BEs', everyKey, 100],
   ['on object storage', shared, 5],
@@ -101,10 +96,10 @@ describe.each([
       const { forms, value } = values[Number(index)] ?? { forms: [], value: '' };
       return forms[round % forms.length] ?? value;
     });
-    const { cluster, errors } = read(written);
+    const { cluster, errors } = meaningOf(written);
     expect(errors.map(({ line, message }) => `${line}: ${message}`)).toEqual([]);
-    expect(cluster).toEqual(read(clean).cluster);
-    expect(read(inCleanForm(written))).toEqual({ cluster, taken: [], errors: [] });
+    expect(cluster).toEqual(meaningOf(clean).cluster);
+    expect(meaningOf(inCleanForm(written))).toEqual({ cluster, taken: [], errors: [] });
     // An editor reads YAML, and no quotes of a word processor.
     expect(underlined(written.replaceAll(/[“”]/g, '"'))).toEqual([]);
   });

@@ -1,20 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import { parse } from 'yaml';
-import { compile } from '#compiler/compile.ts';
-import { diagnose, withHost, withLine } from './diagnose.ts';
+import { saidOf, withHost } from './diagnose.ts';
+import { compiled } from './reading.ts';
 
 describe('names that containers must know', () => {
   it('are handed to a script that writes them, on the machines that have some', () => {
     const text = withHost('extra_hosts: { namenode.internal: 192.168.1.50, nn6: "fe80::1" }');
-    const { files, clusterJson } = compile({ file: 'cluster.yaml', text, previous: null });
-    const { services } = parse(files?.get('hosts/192.168.1.13/docker-compose.yml')?.text ?? '');
-    expect(services['starrocks-be'].command).toEqual([
+    const { texts, servicesOf, clusterJson } = compiled(text);
+    expect(servicesOf('192.168.1.13')['starrocks-be'].command).toEqual([
       ...['bash', '/opt/starrocks/run/bin/with-names.sh', '192.168.1.50 namenode.internal', 'fe80::1 nn6', '--'],
       ...['bash', '/opt/starrocks/run/bin/be-entrypoint.sh'],
     ]);
-    const script = clusterJson?.hosts[3]?.files.find(({ path }) => path === 'run/bin/with-names.sh');
+    const script = clusterJson.hosts[3]?.files.find(({ path }) => path === 'run/bin/with-names.sh');
     expect(script).toMatchObject({ mode: '0755', service: 'starrocks-be' });
-    expect([...(files?.keys() ?? [])].filter(path => path.endsWith('with-names.sh'))).toHaveLength(1);
+    expect([...texts.keys()].filter(path => path.endsWith('with-names.sh'))).toHaveLength(1);
   });
 
   it.each([
@@ -23,8 +21,6 @@ describe('names that containers must know', () => {
     ['"a b": 192.168.1.50', '`a b` is not a host name. | Write one name, such as `namenode.internal`.'],
     ['LocalHost: 192.168.1.50', '`localhost` is the container itself, which its health check asks. | Delete the line.'],
   ])('are refused where nobody could look them up: %s', (line, message) => {
-    expect(diagnose(withLine(`defaults: { extra_hosts: { ${line} } }`))).toEqual([
-      expect.stringContaining(`E_EXTRA_HOSTS ${message}`),
-    ]);
+    expect(saidOf(`extra_hosts: { ${line} }`)).toEqual([expect.stringContaining(`E_EXTRA_HOSTS ${message}`)]);
   });
 });

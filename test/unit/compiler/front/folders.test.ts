@@ -1,53 +1,47 @@
 import { describe, expect, it } from 'vitest';
-import { parse } from 'yaml';
-import { compile } from '#compiler/compile.ts';
-import { diagnose, withHost, withLine } from './diagnose.ts';
+import { diagnose, saidOf, withHost, withLine } from './diagnose.ts';
+import { compiled } from './reading.ts';
 
 const folders =
   'folders: { fe_meta: /data/fe/meta, fe_log: /var/log/starrocks/fe, be_log: /log/be, be_spill: /nvme/spill }';
 
-function compiled(text: string) {
-  const { files, clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
-  if (files === null || clusterJson === null) throw new Error(diagnostics.map(({ message }) => message).join('\n'));
-  const of = (address: string, path: string): string => files.get(`hosts/${address}/${path}`)?.text ?? '';
-  const volumes = (address: string, service: string): Map<string, string> =>
-    new Map(
-      parse(of(address, 'docker-compose.yml')).services[service].volumes.map((volume: string) => {
-        const [source, target] = volume.split(':');
-        return [target, source];
-      }),
-    );
-  return { of, volumes, hosts: clusterJson.hosts };
-}
+/** What a service mounts: the source by the target. */
+const mounts = ({ volumes }: { volumes: readonly string[] }) =>
+  new Map(
+    volumes.map(volume => {
+      const [source, target] = volume.split(':');
+      return [target, source];
+    }),
+  );
 
 describe('folders of one’s own', () => {
   it('are mounted where StarRocks looks, each instance of a BE at its own', () => {
-    const { of, volumes, hosts } = compiled(`${withHost('be: { count: 2 }')}defaults: { ${folders} }\n`);
-    const fe = volumes('192.168.1.10', 'starrocks-fe');
+    const { fileOf, servicesOf, clusterJson } = compiled(`${withHost('be: { count: 2 }')}defaults: { ${folders} }\n`);
+    const fe = mounts(servicesOf('192.168.1.10')['starrocks-fe']);
     expect(fe.get('/opt/starrocks/fe/meta')).toBe('/data/fe/meta');
     expect(fe.get('/opt/starrocks/fe/log')).toBe('/var/log/starrocks/fe');
     expect(fe.get('/opt/starrocks/run/state-copy')).toBe('/data/fe/meta.state');
-    const second = volumes('192.168.1.13', 'starrocks-be-1');
+    const second = mounts(servicesOf('192.168.1.13')['starrocks-be-1']);
     expect(second.get('/opt/starrocks/be/log')).toBe('/log/be-1');
     expect(second.get('/opt/starrocks/be/spill')).toBe('/nvme/spill-1');
     // A BE deletes everything in this folder when it starts, so it must not be the one that a person has named.
-    expect(of('192.168.1.13', 'conf/be/be.conf')).toContain(
+    expect(fileOf('192.168.1.13', 'conf/be/be.conf')).toContain(
       '\nspill_local_storage_dir = ${STARROCKS_HOME}/spill/data\n',
     );
-    const uses = hosts[0]?.fe?.folders.map(({ use, host }) => [use, host]);
+    const uses = clusterJson.hosts[0]?.fe?.folders.map(({ use, host }) => [use, host]);
     expect(uses).toContainEqual(['meta', '/data/fe/meta']);
     expect(uses).toContainEqual(['state-copy', '/data/fe/meta.state']);
   });
 
   it('are known to a deploy also where no FE is: metadata that lies there forbids a second cluster', () => {
-    const { hosts } = compiled(`${withHost('')}defaults: { ${folders} }\n`);
-    expect(hosts.map(host => host.fe_meta)).toEqual([undefined, undefined, undefined, '/data/fe/meta']);
-    expect(compiled(withHost('')).hosts.map(host => host.fe_meta)).toEqual([
+    const metaOf = (text: string) => compiled(text).clusterJson.hosts.map(host => host.fe_meta);
+    expect(metaOf(`${withHost('')}defaults: { ${folders} }\n`)).toEqual([
       undefined,
       undefined,
       undefined,
-      undefined,
+      '/data/fe/meta',
     ]);
+    expect(metaOf(withHost(''))).toEqual([undefined, undefined, undefined, undefined]);
   });
 
   it.each([
@@ -62,7 +56,7 @@ describe('folders of one’s own', () => {
     ],
     ['fe_meta: /data/a, fe_log: /data/a.state', 'E_STORAGE_SHARED On 192.168.1.10, `/data/a.state` of the FE is also'],
   ])('are refused where they would be lost, or in the way: %s', (written, message) => {
-    expect(diagnose(withLine(`defaults: { folders: { ${written} } }`))).toEqual([expect.stringContaining(message)]);
+    expect(saidOf(`folders: { ${written} }`)).toEqual([expect.stringContaining(message)]);
   });
 
   it('are no data folders: a BE empties that for spilled data', () => {
@@ -76,8 +70,8 @@ describe('folders of one’s own', () => {
   });
 
   it('may lie in the home of root, where some mount their disks', () => {
-    expect(diagnose(withLine('defaults: { folders: { fe_meta: /root/nas/fe } }'))).toEqual([]);
-    expect(diagnose(withLine('defaults: { folders: { fe_meta: /root } }'))).toEqual([
+    expect(saidOf('folders: { fe_meta: /root/nas/fe }')).toEqual([]);
+    expect(saidOf('folders: { fe_meta: /root }')).toEqual([
       expect.stringContaining('`/root` is shared with other programs.'),
     ]);
   });
@@ -87,6 +81,6 @@ describe('folders of one’s own', () => {
     ['fe_conf: { audit_log_dir: /data/log }', 'folders.fe_log'],
     ['be_conf: { spill_local_storage_dir: /nvme }', 'folders.be_spill'],
   ])('are named by the message for %s', (conf, key) => {
-    expect(diagnose(withLine(`defaults: { ${conf} }`))).toEqual([expect.stringContaining(`as \`${key}\``)]);
+    expect(saidOf(`${conf}`)).toEqual([expect.stringContaining(`as \`${key}\``)]);
   });
 });

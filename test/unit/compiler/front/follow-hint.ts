@@ -1,6 +1,6 @@
 import { type Document, isMap, isScalar, type Node, type Pair, parseDocument, visit, YAMLMap } from 'yaml';
 import type { Diagnostic } from '#compiler/diagnostics/diagnostic.ts';
-import { readCluster } from '#compiler/read.ts';
+import { read } from './reading.ts';
 
 interface Place {
   /** The mappings around it, the innermost first. */
@@ -53,7 +53,7 @@ export function refusedNext(
   const known = new Set(before.map(({ message }) => message));
   const proposed = [...one.hint.matchAll(/[\w./-]{3,}/g)].map(([word]) => `\`${word}\``);
   const refused = followHint(text, one).map(file =>
-    readCluster({ file: 'cluster.yaml', text: file, previous })
+    read(file, previous)
       .diagnostics.filter(({ message, severity }) =>
         known.has(message)
           ? message === one.message

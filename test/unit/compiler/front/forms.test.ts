@@ -2,26 +2,21 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { inCleanForm as format } from '#compiler/forms/format.ts';
 import { toldForms } from '#compiler/forms/told.ts';
-import { readCluster } from '#compiler/read.ts';
 import { withLine } from './diagnose.ts';
 import { meanings, places } from './meanings.ts';
-
-const read = (text: string) => {
-  const { cluster, diagnostics, taken } = readCluster({ file: 'cluster.yaml', text, previous: undefined });
-  return { cluster, taken, errors: diagnostics.filter(({ severity }) => severity === 'error') };
-};
+import { meaningOf } from './reading.ts';
 
 describe.each(meanings)('%s: %s', (place, clean, forms) => {
   const file = places[place] ?? (() => '');
 
   it.each(forms)('is what %s means, also once it is formatted', form => {
     const text = file(form);
-    const { cluster, errors, taken } = read(text);
+    const { cluster, errors, taken } = meaningOf(text);
     expect(errors).toEqual([]);
-    expect(cluster).toEqual(read(file(clean)).cluster);
+    expect(cluster).toEqual(meaningOf(file(clean)).cluster);
     expect(cluster).not.toBeNull();
     const written = format(text);
-    expect(read(written)).toEqual({ cluster, errors: [], taken: [] });
+    expect(meaningOf(written)).toEqual({ cluster, errors: [], taken: [] });
     if (taken.length > 0)
       expect(toldForms(taken, text)).toMatch(/^(?=.{1,80}$)line \d+: read .+ as .+; see `npm run format`$/);
   });
@@ -42,12 +37,12 @@ it.each([
   ],
   ['allow_outage: "true"', 'line 8: read "true" as true; see `npm run format`'],
 ])('the line about what was read shows the difference: %s', (line, told) => {
-  expect(toldForms(read(withLine(line)).taken, withLine(line))).toBe(told);
+  expect(toldForms(meaningOf(withLine(line)).taken, withLine(line))).toBe(told);
 });
 
 it('a variable of a container is what the file says', () => {
   const env = 'A: True, B: 007, C: 1e3, D: "yes", E: FALSE, F: no';
-  const { cluster, taken } = read(withLine(`defaults: { be_env: { ${env} } }`));
+  const { cluster, taken } = meaningOf(withLine(`defaults: { be_env: { ${env} } }`));
   expect([cluster?.hosts[0]?.be_env, taken]).toEqual([
     { A: 'True', B: '007', C: '1e3', D: 'yes', E: 'FALSE', F: 'no' },
     [],
@@ -76,7 +71,7 @@ describe('what is not clear is refused', () => {
     ['bastion', 'yes'],
     ['path', '~/starrocks'],
   ])('%s: %s', (place, form) => {
-    expect(read(places[place]?.(form) ?? '').errors).not.toEqual([]);
+    expect(meaningOf(places[place]?.(form) ?? '').errors).not.toEqual([]);
   });
 });
 
@@ -131,8 +126,8 @@ defaults:
     fc.assert(
       fc.property(fc.constantFrom(...Object.values(places)), value, (place, form) => {
         const text = place(form);
-        const before = read(text);
-        const after = read(format(text));
+        const before = meaningOf(text);
+        const after = meaningOf(format(text));
         expect(after.taken).toEqual([]);
         if (before.cluster !== null) expect(after.cluster).toEqual(before.cluster);
       }),

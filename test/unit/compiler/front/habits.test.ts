@@ -1,21 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { renderForTerminal } from '#compiler/diagnostics/terminal.ts';
-import { readCluster } from '#compiler/read.ts';
 import { diagnose, three, withHost, withHosts, withLine, withVersion } from './diagnose.ts';
+import { clusterOf, read } from './reading.ts';
 
 /** Errors only, without their places. */
 const errors = (text: string): string[] =>
   diagnose(text).flatMap(line => (/^\d+:\d+ [EW]_(?!FOLLOWERS)/.test(line) ? [line.replace(/^\S+ /, '')] : []));
 
-const read = (text: string) => {
-  const { cluster, diagnostics } = readCluster({ file: 'cluster.yaml', text, previous: undefined });
-  if (cluster === null) throw new Error(JSON.stringify(diagnostics));
-  return cluster;
-};
-
 it('leaves the words alone that StarRocks reads', () => {
   const text = withLine('defaults: { fe_conf: { a: true, b: FALSE, c: NONE, d: "true", e: 0 }, be_conf: { f: slru } }');
-  expect(read(text).hosts[0]?.fe?.conf).toEqual({ a: 'true', b: 'false', c: 'NONE', d: 'true', e: '0' });
+  expect(clusterOf(text).hosts[0]?.fe?.conf).toEqual({ a: 'true', b: 'false', c: 'NONE', d: 'true', e: '0' });
 });
 
 describe('`password`', () => {
@@ -23,7 +17,7 @@ describe('`password`', () => {
     'names the variable %s without a word',
     name => {
       expect(errors(withVersion(`3.3.18, password: ${name}`))).toEqual([]);
-      expect(read(withVersion(`3.3.18, password: ${name}`)).password_env).toBe(name);
+      expect(clusterOf(withVersion(`3.3.18, password: ${name}`)).password_env).toBe(name);
     },
   );
 
@@ -31,7 +25,7 @@ describe('`password`', () => {
     'may be the password %s itself: it is not repeated, also not with its line',
     word => {
       const text = withVersion(`3.3.18, password: ${word}`);
-      const { diagnostics } = readCluster({ file: 'cluster.yaml', text, previous: undefined });
+      const { diagnostics } = read(text);
       expect(diagnostics.map(({ code }) => code)).toEqual(['W_PASSWORD_NAME']);
       expect(JSON.stringify(diagnostics) + renderForTerminal(diagnostics, text, 'never')).not.toContain(word);
     },
@@ -49,7 +43,7 @@ describe('a host key as other programs write it', () => {
     ['as ssh-keygen -l prints it', `256 ${print} root@db-1 (ED25519)`, print],
   ])('%s is the key', (_how, written, expected) => {
     const ssh = `ssh: { host_key: "${written}", bastion: { host: gate, host_key: "${written}" } }`;
-    const { host_key, bastion } = read(withHost(ssh)).hosts[3]?.ssh ?? {};
+    const { host_key, bastion } = clusterOf(withHost(ssh)).hosts[3]?.ssh ?? {};
     expect([host_key, bastion?.host_key]).toEqual([expected, expected]);
   });
 });
@@ -69,7 +63,7 @@ describe('where only a host belongs', () => {
   });
 
   it.each(['jump', 'db_1.internal', '10.0.0.1', 'fe80::1', '::1'])('%s is a host', host => {
-    expect(read(withHost(`ssh: { ssh_host: "${host}" }`)).hosts[3]?.ssh.host).toBe(host);
+    expect(clusterOf(withHost(`ssh: { ssh_host: "${host}" }`)).hosts[3]?.ssh.host).toBe(host);
   });
 });
 

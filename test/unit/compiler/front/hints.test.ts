@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { readCluster } from '#compiler/read.ts';
 import { diagnose, withHost, withLine } from './diagnose.ts';
 import { refusedNext } from './follow-hint.ts';
+import { read } from './reading.ts';
 
 // `diagnose` follows the hints of every file in these tests. This shows that it would notice one that leads nowhere.
 it('a hint that proposes what the next check refuses is found', () => {
   const text = withLine('defaults: { be_conf: { small_file_dir: /opt/starrocks/be/small } }');
-  const { diagnostics } = readCluster({ file: 'cluster.yaml', text, previous: undefined });
+  const { diagnostics } = read(text);
   const [one] = diagnostics;
   if (one === undefined) throw new Error('nothing is said');
   const hint = 'Bring it from the machine: `be_files: { /opt/starrocks/be/small: /small }`.';

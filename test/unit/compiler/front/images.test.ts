@@ -1,14 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { compile } from '#compiler/compile.ts';
 import { diagnose, withLine } from './diagnose.ts';
+import { compiledQuietly } from './reading.ts';
 
 const imagesOf = (images: string) => {
   const text = withLine(`images: ${images}\nmonitoring: { host: 192.168.1.10 }`);
-  const { clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
-  expect(diagnostics).toEqual([]);
-  const [host] = clusterJson?.hosts ?? [];
+  const { clusterJson } = compiledQuietly(text);
+  const [host] = clusterJson.hosts;
   const names = [host?.fe, ...(host?.be ?? []), ...(host?.tools ?? [])].map(one => one?.image ?? '');
-  return { names, login: clusterJson?.registry_login };
+  return { names, login: clusterJson.registry_login };
 };
 
 describe('a registry', () => {

@@ -1,20 +1,16 @@
 import { SocketAddress } from 'node:net';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { compile } from '#compiler/compile.ts';
 import { hostFile, hostFolder } from '#compiler/contract/address.ts';
 import { addressIn } from '#compiler/forms/address.ts';
 import { diagnose } from './diagnose.ts';
+import { compiled } from './reading.ts';
 
 /** The third machine stands in line 7. */
 const yaml = (third = 'fd00::c', more = '', version = '4.1.8'): string =>
   `cluster: c\nstarrocks: { version: ${version} }\nmaster_host: fd00::a\nhosts:\n  - fd00::a\n  - fd00::b\n  - ${third}\n${more}`;
 
-function filesOf(text: string): Record<string, string> {
-  const { files, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
-  expect(diagnostics.filter(({ severity }) => severity === 'error')).toEqual([]);
-  return Object.fromEntries([...(files ?? [])].map(([path, file]) => [path, file.text]));
-}
+const filesOf = (text: string): Record<string, string> => Object.fromEntries(compiled(text).texts);
 
 describe('machines with IPv6 addresses', () => {
   it('have their role by the same rule, in folders that Windows can have', () => {

@@ -3,10 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { javaOf, objections } from '#compiler/releases/java.ts';
 import options from '#compiler/releases/jvm-options.json' with { type: 'json' };
 import { SERIES } from '#compiler/releases/release-table.ts';
-import { diagnose, three, withVersion } from './diagnose.ts';
+import { diagnose, saidOf, three } from './diagnose.ts';
 
-const said = (release: string, defaults: string): string[] =>
-  diagnose(`${withVersion(release)}defaults: { ${defaults} }\n`);
+const said = (release: string, defaults: string): string[] => saidOf(defaults, release);
 
 const CMS = '-XX:+CMSClassUnloadingEnabled -XX:CMSInitiatingOccupancyFraction=80';
 

@@ -1,8 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { feConf } from '#compiler/emit/conf.ts';
-import { diagnose, withLine } from './diagnose.ts';
-
-const said = (conf: string): string[] => diagnose(withLine(`defaults: { ${conf} }`));
+import { saidOf } from './diagnose.ts';
 
 describe('how long logs stay', () => {
   it('is up to the user, for every log of an FE', () => {
@@ -11,7 +9,7 @@ describe('how long logs stay', () => {
       'audit_log_roll_num: 90, audit_log_delete_age: 90d, audit_log_roll_interval: DAY, audit_log_enable_compress: false',
       'big_query_log_delete_age: 36h, dump_log_delete_age: 1d12h, internal_log_roll_num: 5, profile_log_delete_age: 1d',
     ];
-    expect(said(`fe_conf: { ${lines.join(', ')} }`)).toEqual([]);
+    expect(saidOf(`fe_conf: { ${lines.join(', ')} }`)).toEqual([]);
   });
 
   it('replaces the line of the compiler: an FE would take the last of two', () => {
@@ -27,17 +25,17 @@ describe('how long logs stay', () => {
     ['sys_log_roll_num: 0', '`sys_log_roll_num` must be a number above 0, but is `0`.'],
     ['log_roll_size_mb: 1K', '`log_roll_size_mb` must be a number above 0, but is `1K`.'],
   ])('is refused where an FE would not start, or not log: %s', (line, message) => {
-    expect(said(`fe_conf: { ${line} }`)).toEqual([expect.stringContaining(`E_FORMAT ${message} | For example \``)]);
+    expect(saidOf(`fe_conf: { ${line} }`)).toEqual([expect.stringContaining(`E_FORMAT ${message} | For example \``)]);
   });
 
   it('has no effect for a BE, whose log is that of its container', () => {
-    expect(said('be_conf: { sys_log_roll_num: 10 }')).toEqual([
+    expect(saidOf('be_conf: { sys_log_roll_num: 10 }')).toEqual([
       '8:24 W_CONF_KEY `sys_log_roll_num` has no effect: the log of a BE is that of its container. | Delete the line, and write `resources.log_size` to keep more or less of it.',
     ]);
-    expect(said('be_conf: { sys_log_roll_mode: SIZE-GB-1 }')).toEqual([
+    expect(saidOf('be_conf: { sys_log_roll_mode: SIZE-GB-1 }')).toEqual([
       expect.stringContaining('E_FORMAT `sys_log_roll_mode` must be `TIME-DAY`'),
     ]);
-    expect(said('fe_conf: { sys_log_roll_mode: SIZE-MB-1024 }')).toEqual([
+    expect(saidOf('fe_conf: { sys_log_roll_mode: SIZE-MB-1024 }')).toEqual([
       expect.stringContaining('W_CONF_KEY `sys_log_roll_mode` has no effect: an FE does not read it.'),
     ]);
   });
@@ -50,13 +48,13 @@ describe('the log level', () => {
     ['be_conf', 'DEBUG', '| Write `INFO`, `WARNING`, `ERROR`, `FATAL`.'],
     ['fe_conf', '3', '| Write `DEBUG`, `INFO`, `WARN`, `ERROR`, `FATAL`.'],
   ])('of %s is not %s', (file, level, message) => {
-    const [only, ...more] = said(`${file}: { sys_log_level: ${level} }`);
+    const [only, ...more] = saidOf(`${file}: { sys_log_level: ${level} }`);
     expect(only).toContain('E_FORMAT');
     expect(only).toContain(message);
     expect(more).toEqual([]);
   });
 
   it('is written as each of them reads it', () => {
-    expect(said('fe_conf: { sys_log_level: WARN }, be_conf: { sys_log_level: warning }')).toEqual([]);
+    expect(saidOf('fe_conf: { sys_log_level: WARN }, be_conf: { sys_log_level: warning }')).toEqual([]);
   });
 });

@@ -1,15 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { parse } from 'yaml';
-import { compile } from '#compiler/compile.ts';
-import { readCluster } from '#compiler/read.ts';
 import { diagnose, withHosts } from './diagnose.ts';
+import { compiled, read } from './reading.ts';
 
 const gib = 2 ** 30;
 
 /** What a host with these keys, besides three plain ones, gives FE and BEs. */
 function memoryOf(keys: string) {
   const text = withHosts('192.168.1.10', '192.168.1.11', `{ address: 192.168.1.12, ${keys} }`, '192.168.1.13');
-  const host = readCluster({ file: 'cluster.yaml', text, previous: undefined }).cluster?.hosts[2];
+  const host = read(text).cluster?.hosts[2];
   return {
     heap_mib: host?.fe?.heap_mib,
     fe: host?.fe?.container_memory,
@@ -53,7 +51,7 @@ describe('BEs on CPUs of their own', () => {
   it('have those of their instance, or else those of the machine', () => {
     const be = 'be: { count: 3, cpuset: 0-7, instances: [{}, { cpuset: "8-15,24-31" }] }';
     const text = withHosts('192.168.1.10', '192.168.1.11', `{ address: 192.168.1.12, ${be} }`);
-    const { cluster } = readCluster({ file: 'cluster.yaml', text, previous: undefined });
+    const { cluster } = read(text);
     expect(cluster?.hosts[2]?.be.map(({ cpuset }) => cpuset)).toEqual(['0-7', '8-15,24-31', '0-7']);
   });
 });
@@ -64,9 +62,8 @@ describe('BEs on the memory of a NUMA node', () => {
   it('have the nodes of their instance, or else those of the machine, as its FE', () => {
     const be = 'be: { count: 3, mem_limit: 40G, instances: [{ memory_nodes: 0 }, { memory_nodes: "1" }] }';
     const text = machine(`${be}, resources: { memory_nodes: "0, 1" }`);
-    const { files, clusterJson } = compile({ file: 'cluster.yaml', text, previous: null });
-    const { services } = parse(files?.get('hosts/192.168.1.12/docker-compose.yml')?.text ?? '');
-    const nodes = Object.entries<{ 'x-memory-nodes': string }>(services).map(([name, one]) => [
+    const { servicesOf, clusterJson } = compiled(text);
+    const nodes = Object.entries<{ 'x-memory-nodes': string }>(servicesOf('192.168.1.12')).map(([name, one]) => [
       name,
       one['x-memory-nodes'],
     ]);
@@ -76,8 +73,8 @@ describe('BEs on the memory of a NUMA node', () => {
       ['starrocks-be-1', '1'],
       ['starrocks-be-2', '0,1'],
     ]);
-    expect(clusterJson?.hosts[2]?.be.map(({ memory_nodes }) => memory_nodes)).toEqual(['0', '1', '0,1']);
-    expect(clusterJson?.hosts[1]?.be[0]).not.toHaveProperty('memory_nodes');
+    expect(clusterJson.hosts[2]?.be.map(({ memory_nodes }) => memory_nodes)).toEqual(['0', '1', '0,1']);
+    expect(clusterJson.hosts[1]?.be[0]).not.toHaveProperty('memory_nodes');
   });
 
   it('need an amount, because a share would be one of all memory', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { renderForTerminal } from '#compiler/diagnostics/terminal.ts';
-import { readCluster } from '#compiler/read.ts';
-import { diagnose, withHost, withLine, withVersion } from './diagnose.ts';
+import { diagnose, saidOf, withHost, withLine, withVersion } from './diagnose.ts';
+import { read } from './reading.ts';
 
 const withSecret = (text: string): string =>
   withLine(`defaults: { be_secrets: { object_storage_access_key_id: ${text} } }`);
@@ -44,22 +44,22 @@ describe('a value that would be misread', () => {
     ['a user whose name is that of root in capitals', withVersion('3.3.18, user: Root'), 'W_USER_NAME'],
     ['two wrong letters in a long key', withLine('defaults: { fe_conf: { qe_max_conections: 2048 } }'), 'W_CONF_KEY'],
   ])('is compiled with a warning: %s', (_name, text, code) => {
-    const { cluster, diagnostics } = readCluster({ file: 'cluster.yaml', text, previous: undefined });
+    const { cluster, diagnostics } = read(text);
     expect([cluster === null, diagnostics.map(one => one.code)]).toEqual([false, [code]]);
   });
 
   it('is not repeated if it may be a secret', () => {
     const text = withSecret('AKIAIOSFODNN7EXAMPLE');
-    const { diagnostics } = readCluster({ file: 'cluster.yaml', text, previous: undefined });
+    const { diagnostics } = read(text);
     expect(JSON.stringify(diagnostics) + renderForTerminal(diagnostics, text, 'never')).not.toContain('AKIA');
   });
 
   it('is taken where StarRocks reads it too', () => {
     const be = 'disable_storage_page_cache: TRUE, datacache_disk_size: 50.5G, storage_page_cache_limit: 20%';
-    expect(diagnose(withLine(`defaults: { fe_conf: { enable_auth_check: no }, be_conf: { ${be} } }`))).toEqual([]);
+    expect(saidOf(`fe_conf: { enable_auth_check: no }, be_conf: { ${be} }`)).toEqual([]);
     const largest = 'qe_max_connection: 2147483647, qe_slow_log_ms: 9223372036854775807';
-    expect(diagnose(withLine(`defaults: { fe_conf: { ${largest} } }`))).toEqual([]);
+    expect(saidOf(`fe_conf: { ${largest} }`)).toEqual([]);
     for (const size of ['50 G', '-1', '0', '.5T'])
-      expect(diagnose(withLine(`defaults: { be_conf: { datacache_disk_size: ${size} } }`)), size).toEqual([]);
+      expect(saidOf(`be_conf: { datacache_disk_size: ${size} }`), size).toEqual([]);
   });
 });

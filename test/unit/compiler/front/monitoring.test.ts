@@ -1,19 +1,19 @@
 import { describe, expect, it } from 'vitest';
-import { readCluster } from '#compiler/read.ts';
 import { diagnose, withHost, withLine } from './diagnose.ts';
+import { read } from './reading.ts';
 
 const alone = 'be: none';
 const WATCHED = 'monitoring: { host: 192.168.1.13 }\n';
 
-const read = (text: string) => {
-  const { cluster, diagnostics } = readCluster({ file: 'cluster.yaml', text, previous: undefined });
+const quiet = (text: string) => {
+  const { cluster, diagnostics } = read(text);
   expect(diagnostics).toEqual([]);
   return cluster;
 };
 
 describe('monitoring', () => {
   it('needs the address of a host, which may carry nothing else', () => {
-    const watched = read(withHost(alone) + WATCHED);
+    const watched = quiet(withHost(alone) + WATCHED);
     expect(watched?.images).toMatchObject({
       prometheus: 'prom/prometheus:v3.13.7',
       alertmanager: 'prom/alertmanager:v0.35.1',
@@ -31,7 +31,7 @@ describe('monitoring', () => {
 
   it('takes images of a mirror', () => {
     const file = `${withLine('images: { grafana: "mirror:5000/grafana:13.4.0" }')}monitoring: { host: 192.168.1.12 }\n`;
-    expect(read(file)?.images.grafana).toBe('mirror:5000/grafana:13.4.0');
+    expect(quiet(file)?.images.grafana).toBe('mirror:5000/grafana:13.4.0');
   });
 
   it.each([

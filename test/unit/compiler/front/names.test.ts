@@ -1,28 +1,24 @@
 import { describe, expect, it } from 'vitest';
-import { compile } from '#compiler/compile.ts';
+import { compiled, meaningOf } from './reading.ts';
 
 const yaml = (master: string, ...hosts: string[]) =>
   `cluster: c\nstarrocks: { version: 4.1.8 }\nmaster_host: ${master}\nhosts:\n${hosts.map(host => `  - ${host}\n`).join('')}`;
-const compiled = (master: string, ...hosts: string[]) =>
-  compile({ file: 'cluster.yaml', text: yaml(master, ...hosts), previous: null });
+
 const errors = (master: string, ...hosts: string[]) =>
-  compiled(master, ...hosts).diagnostics.flatMap(one =>
-    one.severity === 'error' ? [`${one.line}:${one.column} ${one.code} ${one.message}`] : [],
-  );
+  meaningOf(yaml(master, ...hosts)).errors.map(one => `${one.line}:${one.column} ${one.code} ${one.message}`);
 
 describe('machines with names', () => {
   it('have their role by the same rule, and files that say the name', () => {
-    const { files, clusterJson } = compiled('db-1.internal', 'db-1.internal', 'db-2.internal', 'db-3.internal');
-    const of = (host: string, file: string) => files?.get(`hosts/${host}/${file}`)?.text ?? '';
-    expect(clusterJson?.hosts.map(({ address, ssh }) => [address, ssh.host])).toEqual(
+    const { fileOf, clusterJson } = compiled(yaml('db-1.internal', 'db-1.internal', 'db-2.internal', 'db-3.internal'));
+    expect(clusterJson.hosts.map(({ address, ssh }) => [address, ssh.host])).toEqual(
       ['db-1.internal', 'db-2.internal', 'db-3.internal'].map(name => [name, name]),
     );
-    expect(of('db-1.internal', 'starrocks-fe.env')).toMatch(/^HOST_IP=db-1\.internal\nFE_INDEX=0\n/);
-    expect(of('db-2.internal', 'starrocks-fe.env')).toMatch(/^HOST_IP=db-2\.internal\nFE_INDEX=1\n/);
-    expect(of('db-2.internal', 'app.env')).toContain('MASTER_HOST=db-1.internal\nLOCAL_HOST=db-2.internal\n');
+    expect(fileOf('db-1.internal', 'starrocks-fe.env')).toMatch(/^HOST_IP=db-1\.internal\nFE_INDEX=0\n/);
+    expect(fileOf('db-2.internal', 'starrocks-fe.env')).toMatch(/^HOST_IP=db-2\.internal\nFE_INDEX=1\n/);
+    expect(fileOf('db-2.internal', 'app.env')).toContain('MASTER_HOST=db-1.internal\nLOCAL_HOST=db-2.internal\n');
     for (const conf of ['conf/fe/fe.conf', 'conf/be/be.conf'])
-      expect(of('db-2.internal', conf)).toContain('\npriority_networks = ${HOST_ADDRESS}/32\n');
-    expect(of('db-2.internal', 'run/bin/fe-entrypoint.sh')).toContain('--host_type FQDN');
+      expect(fileOf('db-2.internal', conf)).toContain('\npriority_networks = ${HOST_ADDRESS}/32\n');
+    expect(fileOf('db-2.internal', 'run/bin/fe-entrypoint.sh')).toContain('--host_type FQDN');
   });
 
   it('stand beside no addresses: the fewer ones are named, with what to write', () => {

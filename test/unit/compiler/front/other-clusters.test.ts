@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { Cluster } from '#compiler/model/cluster.ts';
 import { readCluster } from '#compiler/read.ts';
+import { clusterOf } from './reading.ts';
 
 const text = (cluster: string, ...hosts: string[]): string =>
   `cluster: ${cluster}
@@ -10,19 +10,13 @@ default_replication_num: 1
 hosts:
 ${hosts.map(host => `  - ${host}\n`).join('')}`;
 
-function read(cluster: string, ...hosts: string[]): Cluster {
-  const found = readCluster({ file: 'cluster.yaml', text: text(cluster, ...hosts), previous: undefined });
-  if (found.cluster === null) throw new Error(JSON.stringify(found.diagnostics));
-  return found.cluster;
-}
-
 /** What is said about the cluster `production` beside `staging`. */
 function beside(staging: readonly string[], production: readonly string[]): string[] {
   const { cluster, diagnostics } = readCluster({
     file: 'clusters/production/cluster.yaml',
     text: text('production', ...production),
     previous: undefined,
-    others: [{ file: 'clusters/staging/cluster.yaml', cluster: read('staging', ...staging) }],
+    others: [{ file: 'clusters/staging/cluster.yaml', cluster: clusterOf(text('staging', ...staging)) }],
   });
   expect(cluster === null).toBe(diagnostics.some(({ severity }) => severity === 'error'));
   return diagnostics.map(({ line, column, code, message }) => `${line}:${column} ${code} ${message}`);

@@ -1,11 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { renderForTerminal } from '#compiler/diagnostics/terminal.ts';
 import { inCleanForm } from '#compiler/forms/format.ts';
-import { readCluster } from '#compiler/read.ts';
 import { diagnose, withLine } from './diagnose.ts';
+import { read } from './reading.ts';
 import { underlined } from './underlined.ts';
-
-const read = (text: string) => readCluster({ file: 'cluster.yaml', text, previous: undefined });
 
 /** The first of the lines is line 10. */
 const below = (head: string, ...lines: string[]): string =>

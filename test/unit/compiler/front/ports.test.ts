@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { allocatePorts, type PortAnswer, type PortRequest } from '#compiler/ports/allocate.ts';
 import { bePortNames, fePortNames } from '#compiler/ports/names.ts';
 import { readAllocations } from '#compiler/ports/previous.ts';
-import { readCluster } from '#compiler/read.ts';
 import { diagnose, three, withHosts } from './diagnose.ts';
+import { read } from './reading.ts';
 
 type Shape = readonly { readonly address: string; readonly fe: boolean; readonly count: number }[];
 
@@ -119,7 +119,7 @@ describe('allocation of ports', () => {
 });
 
 describe('the previous cluster.json', () => {
-  const portsIn = (text: string, previous: unknown) => readCluster({ file: 'cluster.yaml', text, previous }).cluster;
+  const portsIn = (text: string, previous: unknown) => read(text, previous).cluster;
 
   it('keeps ports of FEs and BEs that cluster.yaml no longer writes', () => {
     const previous = {

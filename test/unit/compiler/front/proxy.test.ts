@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { readCluster } from '#compiler/read.ts';
 import { diagnose, withHost, withLine } from './diagnose.ts';
+import { read } from './reading.ts';
 
 const proxiesOf = (text: string) => {
-  const { cluster, diagnostics } = readCluster({ file: 'cluster.yaml', text, previous: undefined });
+  const { cluster, diagnostics } = read(text);
   expect(diagnostics).toEqual([]);
   return cluster?.hosts.map(({ proxy }) => proxy);
 };
@@ -72,9 +72,7 @@ describe('clients.address', () => {
   });
 
   it('has an image from `images.registry`, unless it has one of its own', () => {
-    const imageOf = (images: string) =>
-      readCluster({ file: 'cluster.yaml', text: withLine(`images: { ${images} }`), previous: undefined }).cluster
-        ?.images.keepalived;
+    const imageOf = (images: string) => read(withLine(`images: { ${images} }`)).cluster?.images.keepalived;
     expect(imageOf('registry: mirror.internal')).toBe('mirror.internal/osixia/keepalived:2.3.4');
     expect(imageOf('registry: mirror.internal, keepalived: own/vrrp:1')).toBe('own/vrrp:1');
   });

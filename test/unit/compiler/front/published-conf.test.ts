@@ -1,9 +1,8 @@
 /** Lines as the conf files of running clusters have them, copied into cluster.yaml. */
 import { describe, expect, it } from 'vitest';
-import { diagnose, three, withVersion } from './diagnose.ts';
+import { diagnose, three, withDefaults, withVersion } from './diagnose.ts';
 
-const said = (defaults: string, more = ''): string[] =>
-  diagnose(`${withVersion('4.1.8')}defaults: { ${defaults} }\n${more}`);
+const said = (defaults: string, more = ''): string[] => diagnose(withDefaults(defaults, '4.1.8') + more);
 
 /** Returns the first text that the hint of a diagnostic tells to write. */
 const proposed = (diagnostic = ''): string => /\| .*?(?:Write|machine:) `([^`]+)`/.exec(diagnostic)?.[1] ?? '';

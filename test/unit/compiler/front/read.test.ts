@@ -1,16 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import type { Cluster, Host } from '#compiler/model/cluster.ts';
+import type { Host } from '#compiler/model/cluster.ts';
 import { readCluster } from '#compiler/read.ts';
 import { diagnose, three, withHost, withHosts, withLine, withVersion } from './diagnose.ts';
+import { clusterOf } from './reading.ts';
 
-function read(text: string | Uint8Array, previous?: unknown): Cluster {
-  const { cluster, diagnostics } = readCluster({ file: 'cluster.yaml', text, previous });
-  if (cluster === null) throw new Error(diagnostics.map(({ message }) => message).join('\n'));
-  return cluster;
-}
-
-const fourth = (keys: string): Host | undefined => read(withHost(keys)).hosts[3];
+const fourth = (keys: string): Host | undefined => clusterOf(withHost(keys)).hosts[3];
 
 const plainHost = (address: string) => ({
   address,
@@ -52,7 +47,7 @@ const plainHost = (address: string) => ({
 
 describe('a file of three addresses', () => {
   it('is a cluster with every default', () => {
-    expect(read(three)).toMatchObject({
+    expect(clusterOf(three)).toMatchObject({
       name: 'analytics',
       version: '3.3.18',
       master_host: '192.168.1.10',
@@ -98,12 +93,12 @@ describe('a file of three addresses', () => {
     ['with a comment behind a tab', three.replace('analytics', 'analytics\t# a comment')],
     ['with an alias', three.replace('192.168.1.10\n', '&master 192.168.1.10\n').replace('- 192.168.1.10', '- *master')],
   ])('reads the same %s', (_name, text) => {
-    expect(read(text)).toEqual(read(three));
+    expect(clusterOf(text)).toEqual(clusterOf(three));
   });
 
   it('is the sample at the top of the repository, which editors check against the schema', () => {
     const sample = readFileSync('cluster.yaml', 'utf8');
-    expect(read(sample)).toEqual(read(three.replace('3.3.18', '4.1.8')));
+    expect(clusterOf(sample)).toEqual(clusterOf(three.replace('3.3.18', '4.1.8')));
     expect(sample.split('\n').slice(0, 2)).toEqual([
       '# yaml-language-server: $schema=./compiler/cluster.schema.json',
       '# $schema: ./compiler/cluster.schema.json',
@@ -139,7 +134,7 @@ describe('what hosts share', () => {
       '192.168.1.11',
       '{ address: 192.168.1.12, ulimits: { nproc: 2000 }, ssh: { port: 2222, ssh_host: db-3.internal }, fe_conf: { b: 3 }, be_conf: { x: 9 } }',
     )}defaults: { fe: none, ulimits: { nofile: 20000 }, ssh: { user: deploy, sudo: true, bastion: { host: gate, user: jump } }, be_conf: { x: 1, y: 2 }, labels: { location: "rack:r1" }, deploy_dir: /srv/sr }\n`;
-    const [, plain, own] = read(text).hosts;
+    const [, plain, own] = clusterOf(text).hosts;
     expect(plain?.fe).toBeNull();
     expect(plain?.ssh).toEqual({
       host: '192.168.1.11',
@@ -160,7 +155,7 @@ describe('what hosts share', () => {
       (address, host) => (host < 3 ? `{ address: ${address}, fe: follower }` : address),
     );
     const text = `${withHosts(...entries).replace('192.168.1.10\n', '192.168.1.100\n')}defaults: { fe: none }\n`;
-    const { hosts } = read(text);
+    const { hosts } = clusterOf(text);
     expect(hosts.map(({ fe }) => fe?.role ?? 'none')).toEqual([
       ...Array(3).fill('follower'),
       ...Array(27).fill('none'),
@@ -171,7 +166,7 @@ describe('what hosts share', () => {
 
   it('hides a default BE behind be: none, and lays a BE over a default of none', () => {
     const text = `${withHosts('192.168.1.10', '{ address: 192.168.1.11, be: { count: 1 } }', '{ address: 192.168.1.12, be: { mem_limit: 40G } }')}defaults: { be: none }\ndefault_replication_num: 2\n`;
-    expect(read(text).hosts.map(({ be }) => be.map(({ mem_limit }) => mem_limit))).toEqual([[], ['70%'], ['40G']]);
+    expect(clusterOf(text).hosts.map(({ be }) => be.map(({ mem_limit }) => mem_limit))).toEqual([[], ['70%'], ['40G']]);
   });
 });
 
@@ -216,19 +211,21 @@ describe('values of the whole cluster', () => {
     ['ANALYTICS_ROOT', 'ANALYTICS_ROOT'],
     ['false', null],
   ])('reads password: %s as %s', (written, expected) => {
-    expect(read(withVersion(`3.3.18, password: ${written}`)).password_env).toBe(expected);
+    expect(clusterOf(withVersion(`3.3.18, password: ${written}`)).password_env).toBe(expected);
   });
 
   it('needs one line for a user of its own, who always has a password', () => {
-    expect(read(withVersion('3.3.18, user: starrocks_ha'))).toMatchObject({
+    expect(clusterOf(withVersion('3.3.18, user: starrocks_ha'))).toMatchObject({
       ...{ user: 'starrocks_ha', password_env: 'STARROCKS_PASSWORD' },
     });
-    expect(read(withVersion('3.3.18, user: starrocks_ha, password: HA_PASSWORD')).password_env).toBe('HA_PASSWORD');
+    expect(clusterOf(withVersion('3.3.18, user: starrocks_ha, password: HA_PASSWORD')).password_env).toBe(
+      'HA_PASSWORD',
+    );
   });
 
   it('takes a candidate for a release, a digest, and other timeouts', () => {
     const digest = `reg:5000/be@sha256:${'a'.repeat(64)}`;
-    const cluster = read(
+    const cluster = clusterOf(
       `${withVersion('3.5.0-rc01')}images: { be: "${digest}" }\ntimeouts: { lock: 5 }\nallow_outage: true\nkafka_host: kafka.internal:9092\n`,
     );
     expect(cluster.images).toMatchObject({ fe: 'starrocks/fe-ubuntu:3.5.0-rc01', be: digest, over_ssh: false });
@@ -237,7 +234,7 @@ describe('values of the whole cluster', () => {
   });
 
   it('takes the value of a renamed key', () => {
-    expect(read(withLine('replication_num: 2')).default_replication_num).toBe(2);
+    expect(clusterOf(withLine('replication_num: 2')).default_replication_num).toBe(2);
     expect(fourth('ports: { webserver_port: 8041, heartbeat_port: 9051 }')?.be[0]?.ports).toMatchObject({
       be_http_port: 8041,
       heartbeat_service_port: 9051,
@@ -262,7 +259,7 @@ describe('many hosts', () => {
       '- 10.1.0.1\n',
       '- { address: 10.1.0.1, fe: follower }\n',
     );
-    expect(read(text).hosts.map(({ address }) => address)).toEqual(all);
+    expect(clusterOf(text).hosts.map(({ address }) => address)).toEqual(all);
   });
 
   it('have a slip that was made at all of them told once, with the lines', () => {

@@ -4,11 +4,10 @@ import type { Diagnostic } from '#compiler/diagnostics/diagnostic.ts';
 import { renderAsJson } from '#compiler/diagnostics/json.ts';
 import { nearest } from '#compiler/diagnostics/nearest.ts';
 import { renderForTerminal } from '#compiler/diagnostics/terminal.ts';
-import { readCluster } from '#compiler/read.ts';
 import { three, withHosts, withLine, withVersion } from './diagnose.ts';
+import { read } from './reading.ts';
 
-const diagnosticsOf = (text: string): Diagnostic[] =>
-  readCluster({ file: 'cluster.yaml', text, previous: undefined }).diagnostics;
+const diagnosticsOf = (text: string): Diagnostic[] => read(text).diagnostics;
 const onTerminal = (text: string): string => renderForTerminal(diagnosticsOf(text), text, 'never');
 
 describe('on a terminal', () => {

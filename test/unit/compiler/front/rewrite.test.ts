@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { rewritePorts, type WantedPorts } from '#compiler/ports/rewrite.ts';
-import { readCluster } from '#compiler/read.ts';
 import { three, withHosts } from './diagnose.ts';
+import { read } from './reading.ts';
 
 const rewritten = (text: string, wanted: Partial<WantedPorts>): string => {
   const result = rewritePorts(text, { fe: {}, be: [], ...wanted });
@@ -143,8 +143,8 @@ describe('ports written into cluster.yaml', () => {
           ),
         };
         const result = rewritten(text, wanted);
-        const read = (file: string) => readCluster({ file: 'cluster.yaml', text: file, previous: undefined }).cluster;
-        const [before, after] = [read(text), read(result)];
+
+        const [before, after] = [read(text).cluster, read(result).cluster];
         expect(after).toEqual({
           ...before,
           fe_ports: { ...before?.fe_ports, http_port: 30001, edit_log_port: 30002 },

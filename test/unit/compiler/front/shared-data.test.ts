@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { compile } from '#compiler/compile.ts';
 import { diagnose } from './diagnose.ts';
+import { compiledQuietly } from './reading.ts';
 
 const volume =
   '{ location: "s3://lake/a", properties: { aws.s3.region: eu-central-1 }, secrets: { aws.s3.access_key: ID, aws.s3.secret_key: KEY } }';
@@ -12,12 +12,6 @@ master_host: 192.168.1.20
 hosts: [192.168.1.20, 192.168.1.21, 192.168.1.22]
 shared_data: ${shared}
 ${more}`;
-
-const compiled = (text: string) => {
-  const { files, clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
-  expect(diagnostics).toEqual([]);
-  return { cluster: clusterJson, textOf: (path: string) => files?.get(path)?.text ?? '' };
-};
 
 it.each([
   ['aws_s3_endpoint', 'aws.s3.endpoint'],
@@ -41,8 +35,10 @@ it('ports of BEs are refused, because compute nodes have their own', () => {
   expect(diagnose(file(volume, 'defaults: { ports: { query_port: 9031, heartbeat_service_port: 9051 } }'))).toEqual([
     '6:64 E_SHARED_DATA `heartbeat_service_port` is here a port of BEs, and a cluster with `shared_data` has compute nodes. | Write it under `cn.ports`.',
   ]);
-  const { cluster } = compiled(file(volume, 'defaults: { cn: { ports: { heartbeat_service_port: 9051 } } }'));
-  expect(cluster?.hosts[0]?.be[0]?.ports.heartbeat_service_port).toBe(9051);
+  const { clusterJson: cluster } = compiledQuietly(
+    file(volume, 'defaults: { cn: { ports: { heartbeat_service_port: 9051 } } }'),
+  );
+  expect(cluster.hosts[0]?.be[0]?.ports.heartbeat_service_port).toBe(9051);
 });
 
 it.each(['aws.s3.enable_ssl', 'aws.s3.something_new'])('the property %s passes', name => {
@@ -51,11 +47,11 @@ it.each(['aws.s3.enable_ssl', 'aws.s3.something_new'])('the property %s passes',
 
 describe('a cluster on object storage', () => {
   it('has a compute node on every host and no BE', () => {
-    const { cluster } = compiled(file());
-    for (const host of cluster?.hosts ?? []) expect(host.be.map(({ index }) => index)).toEqual(['cn']);
-    expect(cluster?.hosts).toHaveLength(3);
-    expect(cluster?.default_replication_num).toBe(1);
-    expect(cluster?.shared_data).toEqual({
+    const { clusterJson: cluster } = compiledQuietly(file());
+    for (const host of cluster.hosts) expect(host.be.map(({ index }) => index)).toEqual(['cn']);
+    expect(cluster.hosts).toHaveLength(3);
+    expect(cluster.default_replication_num).toBe(1);
+    expect(cluster.shared_data).toEqual({
       location: 's3://lake/a',
       properties: { 'aws.s3.region': 'eu-central-1' },
       secrets: { 'aws.s3.access_key': 'ID', 'aws.s3.secret_key': 'KEY' },
@@ -63,7 +59,7 @@ describe('a cluster on object storage', () => {
   });
 
   it('has FEs that found it in that mode, without a word about its bucket', () => {
-    const conf = compiled(file()).textOf('hosts/192.168.1.20/conf/fe/fe.conf');
+    const conf = compiledQuietly(file()).fileOf('192.168.1.20', 'conf/fe/fe.conf');
     for (const line of ['run_mode = shared_data', 'cloud_native_meta_port = 6090']) {
       expect(conf.split('\n')).toContain(line);
     }
@@ -72,12 +68,12 @@ describe('a cluster on object storage', () => {
 
   it('may have machines without a compute node', () => {
     const hosts = 'hosts: [{ address: 192.168.1.20, cn: none }, 192.168.1.21, 192.168.1.22]';
-    const { cluster } = compiled(file().replace(/^hosts:.*$/m, hosts));
-    expect(cluster?.hosts.map(({ be }) => be.length)).toEqual([0, 1, 1]);
+    const { clusterJson: cluster } = compiledQuietly(file().replace(/^hosts:.*$/m, hosts));
+    expect(cluster.hosts.map(({ be }) => be.length)).toEqual([0, 1, 1]);
   });
 
   it('names the port at which FEs answer compute nodes in the firewall table, for nodes only', () => {
-    const page = compiled(file()).textOf('README.md');
+    const page = compiledQuietly(file()).texts.get('README.md') ?? '';
     expect(page.split('\n').filter(line => line.includes('6090'))).toEqual([
       expect.stringContaining('FE machines | FE machines'),
       expect.stringContaining('CN machines | FE machines'),
@@ -137,6 +133,6 @@ describe('a cluster on object storage', () => {
   });
 
   it('may say `be: none`, as people write who had BEs before', () => {
-    compiled(file(volume, 'defaults: { be: none }'));
+    compiledQuietly(file(volume, 'defaults: { be: none }'));
   });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { readCluster } from '#compiler/read.ts';
 import { diagnose, three, withHosts } from './diagnose.ts';
+import { read } from './reading.ts';
 import { wayOut } from './to-the-end.ts';
 
 /** A file with every kind of line: keys, mappings, entries of lists, entries that are mappings. */
@@ -45,13 +45,13 @@ const slips: readonly [string, (line: string) => string][] = [
 
 describe('one line of the file', () => {
   it.each(slips)('%s means the same, or is one error at that line or its neighbour', (_what, slip) => {
-    const clean = readCluster({ file: '', text: file, previous: undefined });
+    const clean = read(file);
     let refused = 0;
     for (const [index, line] of lines.entries()) {
       const changed = slip(line);
       if (changed === line) continue;
       const text = `${lines.with(index, changed).join('\n')}\n`;
-      const { cluster, diagnostics } = readCluster({ file: '', text, previous: undefined });
+      const { cluster, diagnostics } = read(text);
       if (cluster !== null) {
         expect(cluster, changed).toEqual(clean.cluster);
         continue;

@@ -2,8 +2,8 @@ import { parseDocument, visit } from 'yaml';
 import type { Diagnostic } from '#compiler/diagnostics/diagnostic.ts';
 import { inCleanForm } from '#compiler/forms/format.ts';
 import { importTopology } from '#compiler/import/import-topology.ts';
-import { readCluster } from '#compiler/read.ts';
 import { followHint } from './follow-hint.ts';
+import { meaningOf, read } from './reading.ts';
 
 /** More mistakes than any file here has. */
 const mostSteps = 8;
@@ -16,7 +16,7 @@ export function wayOut(text: string): string[] {
   const way: string[] = [];
   const kinds = new Set<string>();
   for (let now = text; way.length < mostSteps; ) {
-    const { cluster, diagnostics } = readCluster({ file: 'cluster.yaml', text: now, previous: undefined });
+    const { cluster, diagnostics } = read(now);
     const error = diagnostics.find(({ severity }) => severity === 'error');
     if (cluster !== null || error === undefined) return [...way, 'compiled'];
     const kind = `${error.code} ${error.message.replaceAll(/\d+/g, '0')}`;
@@ -32,9 +32,7 @@ export function wayOut(text: string): string[] {
   return [...way, 'no end'];
 }
 
-const errorsIn = (text: string): number =>
-  readCluster({ file: 'cluster.yaml', text, previous: undefined }).diagnostics.filter(one => one.severity === 'error')
-    .length;
+const errorsIn = (text: string): number => meaningOf(text).errors.length;
 
 /** Follows the hints about lines and entries; `followHint` knows those about keys. */
 function inLines(text: string, { code, line, column, hint }: Diagnostic): string[] {

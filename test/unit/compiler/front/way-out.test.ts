@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { readCluster } from '#compiler/read.ts';
 import { three, withHost, withHosts, withLine } from './diagnose.ts';
+import { read } from './reading.ts';
 import { wayOut } from './to-the-end.ts';
 
 const numbered = (before: string, behind: string): string =>
@@ -68,17 +69,13 @@ describe('a line that is not understood', () => {
     ['an unknown word for `be`', withHosts('192.168.1.10', '192.168.1.11', '{ address: 192.168.1.12, be: nine }')],
     ['an unknown key', withHosts('192.168.1.10', '{ address: 192.168.1.11, zzz: 1 }')],
   ])('%s is no reason to lower replicas, voters or memory', (_what, text) => {
-    const { cluster, diagnostics } = readCluster({ file: 'cluster.yaml', text, previous: undefined });
+    const { cluster, diagnostics } = read(text);
     expect(cluster).toBeNull();
     expect(diagnostics.filter(({ message, hint }) => counts.test(message + hint))).toEqual([]);
   });
 
   it('waits for nothing else: two machines need fewer replicas', () => {
-    const { diagnostics } = readCluster({
-      file: 'cluster.yaml',
-      text: withHosts('192.168.1.10', '192.168.1.11'),
-      previous: undefined,
-    });
+    const { diagnostics } = read(withHosts('192.168.1.10', '192.168.1.11'));
     expect(diagnostics.map(({ code }) => code)).toContain('E_REPLICATION');
   });
 });
@@ -107,7 +104,7 @@ describe('a file of another tool', () => {
 
   it('a cluster.yaml with slips is none', () => {
     const text = `${withHosts('192.168.1.10')}services: 1\n`;
-    const { diagnostics } = readCluster({ file: 'cluster.yaml', text, previous: undefined });
+    const { diagnostics } = read(text);
     expect(diagnostics.map(({ code }) => code)).toContain('E_UNKNOWN_KEY');
   });
 });
