@@ -11,10 +11,11 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { basename, dirname, join, relative, resolve } from 'node:path';
+import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { firstOf } from '../diagnostics/counted.ts';
 import { visible } from '../diagnostics/visible.ts';
 import type { EmittedFile } from '../emit/host-folder.ts';
+import { isConfFile } from '../emit/service-folders.ts';
 import { type FoundFile, writtenFiles } from '../stale/difference.ts';
 import { Refusal } from './finish.ts';
 
@@ -71,10 +72,11 @@ export function readTree(folder: string, compiled: ReadonlyMap<string, EmittedFi
 export function confIn(folder: string): string {
   const hosts = join(folder, 'hosts');
   if (!existsSync(hosts)) return '';
-  const files = readdirSync(hosts).flatMap(host =>
-    ['conf/fe/fe.conf', 'conf/be/be.conf', 'docker-compose.yml'].map(file => join(hosts, host, file)),
-  );
-  return files.map(file => readIfThere(file) ?? '').join('\n');
+  const files = readdirSync(hosts, { recursive: true, encoding: 'utf8' }).filter(path => {
+    const inHost = path.split(sep).slice(1).join('/');
+    return inHost === 'docker-compose.yml' || isConfFile(inHost);
+  });
+  return files.map(file => readIfThere(join(hosts, file)) ?? '').join('\n');
 }
 
 /**

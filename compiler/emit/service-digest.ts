@@ -6,6 +6,7 @@ import { type Env, without } from './env-text.ts';
 import { definitionOf010, fileDigestOf010, LEFT_OUT } from './forms-of-0.1.0.ts';
 import { inForm, linesOf } from './forms-of-0.2.0.ts';
 import type { MountedFile } from './mounted-file.ts';
+import { isConfFile } from './service-folders.ts';
 import { sha256 } from './sha256.ts';
 import type { Shared } from './shared.ts';
 import { canonical } from './wish.ts';
@@ -22,7 +23,7 @@ export interface ServiceTexts {
 }
 
 const ENV_FILE = /^[^/]+\.env$/;
-const CONF = /^conf\/[^/]+\/(fe|be|cn)\.conf$/;
+
 /** StarRocks ignores it. */
 const CAPACITY = /,capacity:\d+/g;
 
@@ -72,7 +73,7 @@ export function effectDigest(of: ServiceTexts, release: string): string {
     .filter(file => file.services.includes(of.name))
     .map(({ path, text }) => {
       if (ENV_FILE.test(path)) return [path, linesOf(without(text, identityKeys(path)).replace(CAPACITY, '')).sort()];
-      return [path, CONF.test(path) ? effectiveLines(path, text, release) : of.shared.fileDigest(path, text)];
+      return [path, isConfFile(path) ? effectiveLines(path, text, release) : of.shared.fileDigest(path, text)];
     });
   const definition = JSON.parse(rendered(of)) as Definition;
   return sha256(canonical([effectOf(definition, JSON.stringify([definition.command, mounted])), mounted.sort()]));

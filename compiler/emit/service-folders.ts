@@ -17,6 +17,9 @@ export const beName = (index: BeIndex): ServiceName =>
 /** `be`, `be-1` …, `cn`: the name of a BE's folders under conf/, log/ and data/. */
 export const beFolder = (index: BeIndex): string => beName(index).replace('starrocks-', '');
 
+/** Tells whether a path in the folder of a host is the conf file of an FE, a BE or a compute node. */
+export const isConfFile = (path: string): boolean => /^conf\/[^/]+\/(fe|be|cn)\.conf$/.test(path);
+
 /** `BE`, `BE_1` …, `CN`: the prefix of a BE's variables in .env. */
 export const bePrefix = (index: BeIndex): string => beFolder(index).toUpperCase().replace('-', '_');
 

@@ -327,3 +327,21 @@ it.each(['geheim', '"a: #b"', '"it\'s"'])('takes the secret variable %s that gen
   declare('DB_PASSWORD');
   expect(project.run()).toMatchObject({ code: 0, stderr: expect.stringContaining('warning[W_CONF_SECRET]') });
 });
+
+it.each([
+  ['cn/cn.conf', 'cn: { be_conf: { LINE } }'],
+  ['be-1/be.conf', 'be: { instances: [{}, { be_conf: { LINE } }] }'],
+])('a secret that %s has already is a warning too', (file, keys) => {
+  const declare = (name: string): void => {
+    project.hosts(['192.168.1.10']);
+    appendFileSync(project.path('cluster.yaml'), `defaults: { ${keys.replace('LINE', `${name}: a`)} }\n`);
+  };
+  declare('greeting');
+  project.run();
+  declare('ldap_password');
+  expect(project.run()).toMatchObject({ code: 1, stderr: expect.stringContaining('error[E_CONF_SECRET]') });
+  // As an earlier release wrote it.
+  const conf = `generated/hosts/192.168.1.10/conf/${file}`;
+  project.write(conf, project.read(conf).replace('greeting', 'ldap_password'));
+  expect(project.run()).toMatchObject({ code: 0, stderr: expect.stringContaining('warning[W_CONF_SECRET]') });
+});
