@@ -11,9 +11,11 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { basename, dirname, join, relative, resolve } from 'node:path';
+import { basename, dirname, join, relative, resolve, sep } from 'node:path';
+import { firstOf } from '../diagnostics/counted.ts';
 import { visible } from '../diagnostics/visible.ts';
 import type { EmittedFile } from '../emit/host-folder.ts';
+import { isConfFile } from '../emit/service-folders.ts';
 import { type FoundFile, writtenFiles } from '../stale/difference.ts';
 import { Refusal } from './finish.ts';
 
@@ -40,10 +42,13 @@ export function readIfThere(file: string): string | null {
   }
 }
 
-export function named(out: string, paths: readonly string[]): string {
-  const first = paths.slice(0, 5).map(path => visible(join(out, path)));
-  return `${first.join(', ')}${paths.length > 5 ? ` and ${paths.length - 5} more` : ''}`;
-}
+export const named = (out: string, paths: readonly string[]): string =>
+  visible(
+    firstOf(
+      paths.map(path => join(out, path)),
+      5,
+    ),
+  );
 
 /** Finds everything below `folder` that is not a folder, by path. Reads only files to which the compiler writes. */
 export function readTree(folder: string, compiled: ReadonlyMap<string, EmittedFile>): Map<string, FoundFile> {
@@ -67,10 +72,11 @@ export function readTree(folder: string, compiled: ReadonlyMap<string, EmittedFi
 export function confIn(folder: string): string {
   const hosts = join(folder, 'hosts');
   if (!existsSync(hosts)) return '';
-  const files = readdirSync(hosts).flatMap(host =>
-    ['conf/fe/fe.conf', 'conf/be/be.conf', 'docker-compose.yml'].map(file => join(hosts, host, file)),
-  );
-  return files.map(file => readIfThere(file) ?? '').join('\n');
+  const files = readdirSync(hosts, { recursive: true, encoding: 'utf8' }).filter(path => {
+    const inHost = path.split(sep).slice(1).join('/');
+    return inHost === 'docker-compose.yml' || isConfFile(inHost);
+  });
+  return files.map(file => readIfThere(join(hosts, file)) ?? '').join('\n');
 }
 
 /**

@@ -53,6 +53,15 @@ export function resolve(node: SchemaNode): SchemaNode {
   return name === undefined ? node : (definitions[name] ?? {});
 }
 
+/** Returns the schema of a key of this mapping, or undefined if it has no such key. */
+export const schemaOfKey = ({ properties = {} }: SchemaNode, name: string): SchemaNode | undefined =>
+  Object.hasOwn(properties, name) ? properties[name] : undefined;
+
+/** The kinds of mappings whose lines StarRocks reads. FEs read the properties of a storage volume as they read their conf file. */
+export type ConfReader = 'fe_conf' | 'be_conf' | 'volume';
+
+export const isConfReader = (kind = ''): kind is ConfReader => ['fe_conf', 'be_conf', 'volume'].includes(kind);
+
 /**
  * Returns every key of cluster.yaml in the order of the schema, each mapping before its keys.
  * @throws if an `x-edit` of the schema is malformed
@@ -63,6 +72,11 @@ export function schemaKeys(): readonly SchemaKey[] {
 }
 
 let everyKey: readonly SchemaKey[] | undefined;
+
+export const schemaKey = (path: string): SchemaKey | undefined => schemaKeys().find(key => key.path === path);
+
+/** Returns the path of a key in the mapping at `path`. */
+export const below = (path: string, name: string): string => (path === '' ? name : `${path}.${name}`);
 
 function keysOf(owner: SchemaNode, path: string): SchemaKey[] {
   return Object.entries(owner.properties ?? {}).flatMap(([name, reference]) => {
@@ -76,7 +90,7 @@ function keysOf(owner: SchemaNode, path: string): SchemaKey[] {
 function keyOf(owner: SchemaNode, path: string, name: string, node: SchemaNode): SchemaKey {
   const required = owner.required?.includes(name) ?? false;
   return {
-    path: path === '' ? name : `${path}.${name}`,
+    path: below(path, name),
     name,
     owner: path,
     required,

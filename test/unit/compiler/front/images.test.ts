@@ -1,14 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { compile } from '#compiler/compile.ts';
 import { diagnose, withLine } from './diagnose.ts';
+import { compiledQuietly } from './reading.ts';
 
 const imagesOf = (images: string) => {
   const text = withLine(`images: ${images}\nmonitoring: { host: 192.168.1.10 }`);
-  const { clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
-  expect(diagnostics).toEqual([]);
-  const [host] = clusterJson?.hosts ?? [];
+  const { clusterJson } = compiledQuietly(text);
+  const [host] = clusterJson.hosts;
   const names = [host?.fe, ...(host?.be ?? []), ...(host?.tools ?? [])].map(one => one?.image ?? '');
-  return { names, login: clusterJson?.registry_login };
+  return { names, login: clusterJson.registry_login };
 };
 
 describe('a registry', () => {
@@ -29,4 +28,12 @@ describe('a registry', () => {
     const both = diagnose(withLine(`images: { over_ssh: true, ${login} }`));
     expect(both).toEqual([expect.stringContaining('E_IMAGE With `over_ssh`, only the machine that runs the deploy')]);
   });
+});
+
+it('digits behind a colon are a tag, and a port only in front of a path', () => {
+  expect(imagesOf('{ fe: k:2, be: mirror:5000/k:2 }').names.slice(0, 2)).toEqual(['k:2', 'mirror:5000/k:2']);
+  expect(diagnose(withLine('images: { fe: mirror:5000/k }'))).toEqual([
+    '8:15 E_IMAGE `mirror:5000/k` has neither a tag nor a digest, which means `latest`. | Write `mirror:5000/k:3.3.18`.',
+  ]);
+  expect(diagnose(withLine('images: { fe: k:2:3 }'))).toEqual([expect.stringContaining('is not an image reference')]);
 });
