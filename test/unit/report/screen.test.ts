@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import type { Problem } from '#deploy/error.ts';
 import { questionOf } from '#deploy/report/question.ts';
-import { sameTexts } from '#deploy/report/same-problems.ts';
+import { sameProblems, sameTexts } from '#deploy/report/same-problems.ts';
 import { screen } from '#deploy/report/screen.ts';
 import { width } from '#deploy/report/table.ts';
 import { days } from './days.ts';
@@ -115,4 +116,26 @@ it('a danger of several machines is told once', () => {
     'Docker on 10.0.0.11 may give 1024 open files. The same on 10.0.0.12, 10.0.0.1.',
     'Nobody saw it.',
   ]);
+});
+
+describe('a machine whose address is the beginning of another one', () => {
+  const silent = (host: string, other: string): Problem => ({
+    code: 'E_NOT_READY',
+    host,
+    step: null,
+    message: `The helper ${other} does not answer.`,
+    hint: '',
+  });
+
+  it('is named with its problem, also where that speaks of the other one', () => {
+    const failed = report({ outcome: 'refused', problems: [silent('10.0.0.1', '10.0.0.12')] });
+    const text = screen(failed, 'never').replace(/\s+/g, ' ');
+    expect(text).toContain('nothing was changed: 10.0.0.1: The helper 10.0.0.12 does not answer.');
+    expect(text).toContain('✗ 10.0.0.1: The helper 10.0.0.12 does not answer.');
+  });
+
+  it('shares its problem only with machines that have the same', () => {
+    const all = [silent('10.0.0.1', '10.0.0.12'), silent('10.0.0.2', '10.0.0.22'), silent('10.0.0.3', '10.0.0.12')];
+    expect(sameProblems(all).map(({ hosts }) => hosts)).toEqual([['10.0.0.1', '10.0.0.3'], ['10.0.0.2']]);
+  });
 });

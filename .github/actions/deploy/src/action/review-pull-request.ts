@@ -6,6 +6,7 @@ import { DeployError, type Problem } from '../error.ts';
 import { apiOf, type Env, type GitHub, gitHub } from '../github/client.ts';
 import { oldPlanMayStay, type Upserted, updateComment, upsertComment } from '../github/upsert-comment.ts';
 import { comment, commentMarker, failedComment, removedComment } from '../report/comment.ts';
+import { SUMMARY_LIMIT } from '../report/markdown.ts';
 import { mergedInto, treeOfCommit } from '../repository/base-tree.ts';
 import { check } from '../repository/check-generated.ts';
 import { clustersOfCommit } from '../repository/clusters-of-commit.ts';
@@ -46,8 +47,6 @@ export interface Reviewed extends ReviewText {
   readonly digest: string;
   readonly problems: readonly Problem[];
 }
-
-const SUMMARY_LIMIT = 1024 * 1024;
 
 /**
  * Plans from generated/ of the base commit to generated/ of this checkout.
@@ -206,7 +205,6 @@ interface Event {
 const baseOf = async (input: Pick<ReviewInput, 'base'>, { head, base }: Event): Promise<string> =>
   input.base || (await mergedInto(process.cwd(), head)) || base;
 
-/** Reads the event of a pull request, or of a merge queue's trial, which has no number. */
 /** @throws DeployError E_INPUT */
 function parsedEvent(saved: string | Uint8Array, file: string) {
   try {
@@ -220,6 +218,7 @@ function parsedEvent(saved: string | Uint8Array, file: string) {
   }
 }
 
+/** Reads the event of a pull request, or of a merge queue's trial, which has no number. */
 async function eventOf(env: Env): Promise<Event> {
   const file = env['GITHUB_EVENT_PATH'];
   const event = file === undefined ? {} : parsedEvent(await readFile(file).catch(() => '{}'), file);

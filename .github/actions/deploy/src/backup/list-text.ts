@@ -1,4 +1,5 @@
 import { visible } from '../safe-text/visible.ts';
+import { someNames } from '../some-names.ts';
 import { type Backup, begunIn } from '../starrocks/backup/manifest.ts';
 import { plural } from '../world/plural.ts';
 import { timeText } from './bucket-run.ts';
@@ -22,7 +23,7 @@ export function contentText(backups: readonly Backup[], from?: string): string {
     listText(backups),
     '',
     `${chosen.name} holds:`,
-    ...databases.slice(0, NAMED).map(([name, { tables: all }]) => visible(`  ${name}: ${some(all)}`)),
+    ...databases.slice(0, NAMED).map(([name, { tables: all }]) => visible(`  ${name}: ${someNames(all, 5)}`)),
     ...(databases.length > NAMED ? [`  and ${plural(databases.length - NAMED, 'more database')}`] : []),
     '',
     visible(`To bring a table back:  npm run restore -- ${database}.${tables[0] ?? 'orders'}`),
@@ -30,9 +31,6 @@ export function contentText(backups: readonly Backup[], from?: string): string {
     'Everything, on an empty cluster:  npm run restore -- all',
   ].join('\n');
 }
-
-const some = (tables: readonly string[]): string =>
-  `${tables.slice(0, 5).join(', ')}${tables.length > 5 ? ` and ${tables.length - 5} more` : ''}`;
 
 function line({ name, databases, missing, proven, cluster_snapshot: path }: Backup): string {
   if (path !== undefined) return visible(`${timeText(begunIn({ name }).toISOString())}  the whole cluster, in ${path}`);

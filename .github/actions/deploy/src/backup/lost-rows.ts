@@ -1,4 +1,5 @@
 import { type Problem, problem } from '../error.ts';
+import { someNames } from '../some-names.ts';
 import type { Restored } from '../starrocks/backup/restore-database.ts';
 
 /** Returns a problem for each table that came back without all its rows. @param nameOf how the reader knows a table */
@@ -9,7 +10,7 @@ export const lostRows = (nameOf: (table: string) => string, { tables }: Restored
       : problem({
           code: 'E_ROWS_LOST',
           step: 'restore',
-          message: `${nameOf(table)} is not whole: ${lost.slice(0, 3).join(', ')}${lost.length > 3 ? ` and ${lost.length - 3} more` : ''}.`,
+          message: `${nameOf(table)} is not whole: ${someNames(lost, 3)}.`,
           hint: 'Files are missing in the bucket. Try an older backup with `--from`, and look for a lifecycle rule of the bucket.',
         }),
   );

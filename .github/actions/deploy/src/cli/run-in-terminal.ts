@@ -4,7 +4,7 @@ import { questionOf } from '../report/question.ts';
 import type { RunReport } from '../report/run-report.ts';
 import { screen } from '../report/screen.ts';
 import { terminal } from '../report/terminal.ts';
-import { hasChanges, wouldDoTheRest } from '../report/verdict.ts';
+import { hasChanges, isUnreached, wouldDoTheRest } from '../report/verdict.ts';
 import { wrapped } from '../report/wrapped.ts';
 import { readDesired } from '../repository/desired.ts';
 import { approvalText } from '../run/approval-text.ts';
@@ -108,9 +108,7 @@ async function planned(options: TerminalOptions): Promise<RunReport> {
   return { ...shown, uncommitted: !isCommitted && shown.uncommitted === true };
 }
 
-/** A machine that is away does not keep a run from the others. */
-const isRefused = (shown: RunReport): boolean =>
-  !wouldDoTheRest(shown) && shown.problems.some(({ step }) => step !== 'connect' && step !== 'observe');
+const isRefused = (shown: RunReport): boolean => !wouldDoTheRest(shown) && !shown.problems.every(isUnreached);
 
 /** A run may do what was shown, and nothing else. */
 const approvalOf = (shown: RunReport | null): string =>

@@ -4,6 +4,7 @@ import { restore, type Wanted } from '../backup/restore.ts';
 import type { Colour } from '../report/colour.ts';
 import { liveProgress, type ProgressView, plainProgress } from '../report/progress.ts';
 import type { RunReport } from '../report/run-report.ts';
+import { isBad } from '../report/verdict.ts';
 import { changePassword } from '../run/change-password.ts';
 import { type RunInput, start } from '../run/start.ts';
 import { telling } from '../run/telling.ts';
@@ -101,8 +102,7 @@ export async function inputOf(mode: Verb, options: TerminalOptions): Promise<Run
   };
 }
 
-export const exitCode = ({ outcome }: RunReport): number =>
-  outcome === 'failed' || outcome === 'refused' ? 1 : outcome === 'differs' ? 2 : 0;
+export const exitCode = ({ outcome }: RunReport): number => (isBad(outcome) ? 1 : outcome === 'differs' ? 2 : 0);
 
 function progressView(colour: Colour): ProgressView {
   const { stderr } = process;

@@ -1,4 +1,5 @@
 import { isIpv6 } from '#compiler/contract/address.ts';
+import { someNames } from '../some-names.ts';
 import { escaped } from './markdown.ts';
 
 /** An IP address in two parts: its last number, and all before that. */
@@ -10,8 +11,7 @@ const SHOWN = 6;
 /** Joins neighbouring addresses and keeps the order: `192.168.1.10–39, 192.168.2.4`. */
 export function addressRange(addresses: readonly string[]): string {
   const texts = addressRanges(addresses).map(({ text }) => text);
-  const more = texts.length > SHOWN ? ` and ${texts.length - SHOWN} more` : '';
-  return `${texts.slice(0, SHOWN).join(', ')}${more}`;
+  return someNames(texts, SHOWN);
 }
 
 /** Returns each range with the number of its addresses. */

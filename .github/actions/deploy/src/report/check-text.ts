@@ -1,6 +1,7 @@
 import type { Diagnostic } from '#compiler/diagnostics/diagnostic.ts';
 import type { Difference } from '#compiler/stale/difference.ts';
 import { shortened, visible } from '../safe-text/visible.ts';
+import { someNames } from '../some-names.ts';
 import { plural } from '../world/plural.ts';
 import { type Annotation, bounded } from './annotations.ts';
 import { escaped, fenced } from './markdown.ts';
@@ -26,14 +27,13 @@ export function checkAnnotations({ diagnostics, differences }: Found, clusterFil
     }),
   );
   if (differences.length === 0) return bounded(lines);
-  const names = differences.slice(0, 5).map(({ path }) => path);
-  const rest = differences.length - names.length;
+  const names = differences.map(({ path }) => shortened(path, 500));
   return bounded([
     {
       level: 'error',
       title: 'E_STALE_GENERATED',
       message: visible(
-        `generated/ does not match this file: ${names.map(name => shortened(name, 500)).join(', ')}${rest > 0 ? ` and ${rest} more` : ''}. Run \`npm run compile\` and commit it.`,
+        `generated/ does not match this file: ${someNames(names, 5)}. Run \`npm run compile\` and commit it.`,
       ),
       file: clusterFile,
       startLine: 1,

@@ -1,10 +1,10 @@
-import { isIpv6 } from '#compiler/contract/address.ts';
 import type { Level } from '../conditions/condition.ts';
 import { type Change, commandOf } from '../conditions/fix.ts';
 import type { Checked } from '../diagnose/checks.ts';
+import { groupBy } from '../group-by.ts';
 import { visible } from '../safe-text/visible.ts';
-import { byHost } from '../world/place.ts';
 import { plural } from '../world/plural.ts';
+import { replaceAddress } from './address-in-text.ts';
 
 /** Names of what is checked besides the machines. */
 export const [HERE, GITHUB] = ['here', 'GitHub'] as const;
@@ -39,12 +39,11 @@ interface Alike {
 }
 
 export function alike(all: readonly Told[]): Alike[] {
-  const same = byHost(all, one => JSON.stringify([one.check, one.level, withoutAddress(one), one.mend]));
-  return [...same.values()].flatMap(([one, ...more]) => {
-    if (one === undefined) return [];
-    const seen = more.length === 0 ? one.seen : withoutAddress(one);
-    const text = withoutAddress(one) === one.seen ? `${one.check}: ${seen}` : seen;
-    return [{ one, hosts: [one, ...more].map(({ host }) => host), text }];
+  const same = groupBy(all, one => JSON.stringify([one.check, one.level, aboutAny(one), one.mend]));
+  return [...same.values()].map(([one, ...more]) => {
+    const seen = more.length === 0 ? one.seen : aboutAny(one);
+    const text = aboutAny(one) === one.seen ? `${one.check}: ${seen}` : seen;
+    return { one, hosts: [one, ...more].map(({ host }) => host), text };
   });
 }
 
@@ -72,13 +71,13 @@ export function checkLines(all: readonly Told[]): string[] {
 }
 
 /** The same sentence about several machines, which stand in front of it. */
-function withoutAddress({ host, seen }: Checked): string {
+function aboutAny({ host, seen }: Checked): string {
   if (host === HERE || host === GITHUB) return seen;
-  const address = new RegExp(
-    `(?<![\\w.[-])${host.replaceAll('.', '\\.')}(?![.-]?\\w${isIpv6(host) ? '|:[\\w:]' : ''})`,
-    'g',
-  );
-  return seen.replace(address, (_, at) => (at === 0 ? 'The machine' : 'the machine'));
+  return replaceAddress(seen, host, at => {
+    // `[fd00::1]:9030` stays as it is.
+    if (seen[at - 1] === '[') return host;
+    return at === 0 ? 'The machine' : 'the machine';
+  });
 }
 
 /** Says how much was checked, and how much of it is not as it should be. */

@@ -1,4 +1,5 @@
 import type { Problem } from '../error.ts';
+import { groupBy } from '../group-by.ts';
 import type { FileChange } from '../review/file-changes.ts';
 import type { HostRow } from '../review/host-rows.ts';
 import type { Review, ReviewedWave } from '../review/review.ts';
@@ -7,19 +8,26 @@ import { plural } from '../world/plural.ts';
 import { addressCell, addressRange } from './address-range.ts';
 import { gantt } from './gantt.ts';
 import { laterBox } from './left-for-later.ts';
-import { escaped, fenced, head, page, row, type Section } from './markdown.ts';
+import {
+  alerts,
+  block,
+  escaped,
+  fenced,
+  head,
+  marker,
+  NO_SECTION,
+  page,
+  row,
+  type Section,
+  TEXT_LIMIT,
+} from './markdown.ts';
 import { mermaid } from './mermaid.ts';
 import { phaseTable } from './phase-table.ts';
 import { plannedStep } from './planned-step.ts';
 import { rowTable } from './row-table.ts';
 import { sameProblems } from './same-problems.ts';
 
-/** GitHub rejects a longer comment (422). */
-const COMMENT_LIMIT = 65_536;
-
-/** Identifies the comment of a cluster, so that the next plan replaces it. The name of a cluster is `[a-z0-9-]`. */
-export const commentMarker = (cluster: string): string =>
-  `<!-- starrocks-ha:plan ${cluster.replace(/[^\w-]/g, '').slice(0, 100)} -->`;
+export const commentMarker = (cluster: string): string => marker('plan', cluster);
 
 export interface CommentContext {
   /** Compared commits, 40 hex digits each; `commit` is '' for one that is not made yet. */
@@ -34,7 +42,7 @@ export interface CommentContext {
  * replicas that remain.
  * @param limit in bytes; GitHub counts characters, which are never more
  */
-export function comment(review: Review, context: CommentContext, limit = COMMENT_LIMIT): string {
+export function comment(review: Review, context: CommentContext, limit = TEXT_LIMIT): string {
   const warnings = context.warnings ?? [];
   if (review.nothing && warnings.length === 0) {
     return [commentMarker(review.cluster), `✅ **${title(review)}** ${forCommit(context)}`, ''].join('\n');
@@ -58,11 +66,7 @@ export function comment(review: Review, context: CommentContext, limit = COMMENT
     diffs(review.changes),
     block(1, [footer(review), '']),
   ];
-  return page(
-    sections.filter(section => section.before.length + section.body.length > 0),
-    limit,
-    limit === COMMENT_LIMIT ? 'the job summary has all' : 'the diff of generated/ has all',
-  );
+  return page(sections, limit, limit === TEXT_LIMIT ? 'the job summary has all' : 'the diff of generated/ has all');
 }
 
 /** Replaces an earlier plan, which is no longer valid, if no new plan can be made. */
@@ -97,23 +101,8 @@ const mark = ({ problems, waiting, dangers }: Review): string =>
 
 const title = ({ cluster, headline }: Review): string => `${escaped(cluster)}: ${escaped(headline)}`;
 
-const block = (rank: number, before: readonly string[]): Section => ({ rank, lines: '', before, body: [], after: [] });
-
-const nothing = block(0, []);
-
-function alerts(kind: 'CAUTION' | 'WARNING', rank: number, all: readonly string[]): Section {
-  if (all.length === 0) return nothing;
-  return {
-    rank,
-    lines: 'warnings',
-    before: [`> [!${kind}]`],
-    body: all.map(one => `> ${escaped(one)}  `),
-    after: [''],
-  };
-}
-
 function problems(all: readonly Problem[]): Section {
-  if (all.length === 0) return nothing;
+  if (all.length === 0) return NO_SECTION;
   return {
     rank: 1,
     lines: 'reasons',
@@ -140,10 +129,11 @@ const CHANGE: Record<HostRow['change'], string> = {
 function hosts(all: readonly HostRow[]): Section {
   const touched = all.filter(host => host.change !== 'unchanged');
   const rest = all.length - touched.length;
-  if (touched.length === 0) return nothing;
+  if (touched.length === 0) return NO_SECTION;
   const come = touched.some(host => host.change === 'new');
   // The steps above already show everything about machines that only change.
   const closed = touched.every(host => host.change === 'changed');
+  const alike = groupBy(touched, host => JSON.stringify({ ...host, address: '' }));
   const unchanged = rest > 0 ? [`${plural(rest, 'machine')} unchanged.`, ''] : [];
   return {
     rank: 3,
@@ -155,9 +145,9 @@ function hosts(all: readonly HostRow[]): Section {
       '',
       ...head(['Machine', '', 'Role', ...(come ? ['Ports'] : []), 'What happens']),
     ],
-    body: alike(touched).map(({ addresses, host }) =>
+    body: [...alike.values()].map(([host, ...others]) =>
       row([
-        addressCell(addresses),
+        addressCell([host, ...others].map(({ address }) => address)),
         CHANGE[host.change],
         escaped(host.role),
         ...(come ? [escaped(host.ports)] : []),
@@ -168,21 +158,10 @@ function hosts(all: readonly HostRow[]): Section {
   };
 }
 
-function alike(all: readonly HostRow[]): { readonly addresses: readonly string[]; readonly host: HostRow }[] {
-  const groups = new Map<string, { readonly addresses: string[]; readonly host: HostRow }>();
-  for (const host of all) {
-    const key = JSON.stringify({ ...host, address: '' });
-    const group = groups.get(key) ?? { addresses: [], host };
-    group.addresses.push(host.address);
-    groups.set(key, group);
-  }
-  return [...groups.values()];
-}
-
 /** These settings are in no file of a machine. */
 const settings = (all: readonly SettingChange[]): Section =>
   all.length === 0
-    ? nothing
+    ? NO_SECTION
     : {
         rank: 3,
         lines: 'settings',
@@ -197,7 +176,7 @@ const waves = (all: readonly ReviewedWave[]): Section =>
   phaseTable(all.map(wave => ({ ...wave, steps: wave.steps.map(plannedStep) })));
 
 function drawing(lines: readonly string[] | null, summary: string, otherwise: string): Section {
-  if (lines === null && otherwise === '') return nothing;
+  if (lines === null && otherwise === '') return NO_SECTION;
   const before =
     lines === null
       ? [otherwise, '']

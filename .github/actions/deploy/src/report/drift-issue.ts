@@ -1,13 +1,12 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
+import { groupBy } from '../group-by.ts';
+import { withoutAddress } from './address-in-text.ts';
 import { addressCell } from './address-range.ts';
-import { escaped, head, page, row, runLink, type Section } from './markdown.ts';
+import { block, escaped, head, marker, NO_SECTION, page, row, runLink, type Section, TEXT_LIMIT } from './markdown.ts';
 import type { RunReport } from './run-report.ts';
 import { verdict } from './verdict.ts';
 
-const LIMIT = 65_536;
-
-export const driftMarker = (cluster: string): string =>
-  `<!-- starrocks-ha:drift ${cluster.replace(/[^\w-]/g, '').slice(0, 100)} -->`;
+export const driftMarker = (cluster: string): string => marker('drift', cluster);
 
 /** A single difference from cluster.yaml. */
 export interface Drift {
@@ -128,11 +127,7 @@ export function driftIssue(
   ];
   return {
     title: `${report.cluster} differs from cluster.yaml`,
-    body: page(
-      sections.filter(section => section.before.length + section.body.length > 0),
-      LIMIT,
-      'the job summary has all',
-    ),
+    body: page(sections, TEXT_LIMIT, 'the job summary has all'),
   };
 }
 
@@ -146,25 +141,18 @@ interface Dated extends Drift {
 
 /** Puts machines with the same difference into one row, and turns `where` into markdown. */
 function alike(all: readonly Dated[]): Dated[] {
-  const groups = new Map<string, { readonly drift: Dated; readonly places: string[] }>();
-  for (const drift of all) {
-    const { where, what, since, fresh } = drift;
-    const key = JSON.stringify([where === '' ? what : what.replaceAll(where, ''), since, fresh]);
-    const group = groups.get(key) ?? { drift, places: [] };
-    group.places.push(where);
-    groups.set(key, group);
-  }
-  return [...groups.values()].map(({ drift, places }) => ({
+  const groups = groupBy(all, ({ where, what, since, fresh }) =>
+    JSON.stringify([withoutAddress(what, where), since, fresh]),
+  );
+  return [...groups.values()].map(([drift, ...others]) => ({
     ...drift,
-    where: addressCell(places),
-    what: places.length === 1 ? drift.what : drift.what.replaceAll(` on ${drift.where}`, ''),
+    where: addressCell([drift, ...others].map(({ where }) => where)),
+    what: others.length === 0 ? drift.what : drift.what.replaceAll(` on ${drift.where}`, ''),
   }));
 }
 
 /** More lines would take the space of the current differences. */
 const GONE = 50;
 
-const block = (rank: number, before: readonly string[]): Section => ({ rank, lines: '', before, body: [], after: [] });
-
 const list = (rank: number, title: string, body: readonly string[]): Section =>
-  body.length === 0 ? block(rank, []) : { rank, lines: 'lines', before: [`**${title}**`, ''], body, after: [''] };
+  body.length === 0 ? NO_SECTION : { rank, lines: 'lines', before: [`**${title}**`, ''], body, after: [''] };

@@ -1,4 +1,6 @@
 import type { Impact } from '../plan/impact.ts';
+import { someNames } from '../some-names.ts';
+import { plural } from '../world/plural.ts';
 import type { WaveReport } from './run-report.ts';
 
 const SHOWN = 4;
@@ -7,14 +9,12 @@ const SHOWN = 4;
 export function impactText(impact: Impact | null): string[] {
   if (impact === null || impact.down.length === 0) return [];
   const { down, quorum, replicas, next_failure } = impact;
-  const names =
-    down.length <= SHOWN ? down.join(', ') : `${down.slice(0, SHOWN).join(', ')} and ${down.length - SHOWN} more`;
   const fe = down.some(node => node.endsWith('/starrocks-fe'));
   return [
-    names,
+    someNames(down, SHOWN),
     ...(fe && quorum !== null ? [`${quorum.up} of ${quorum.all} followers up, ${quorum.needed} needed`] : []),
     ...(replicas !== null && replicas.away > 0
-      ? [`${replicas.away} BE${replicas.away === 1 ? '' : 's'} away, ${replicas.left} of ${replicas.all} replicas left`]
+      ? [`${plural(replicas.away, 'BE')} away, ${replicas.left} of ${replicas.all} replicas left`]
       : []),
     ...(next_failure === null ? [] : [next_failure]),
   ];

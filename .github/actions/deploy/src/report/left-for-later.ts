@@ -1,9 +1,8 @@
 import type { Problem } from '../error.ts';
 import { visible } from '../safe-text/visible.ts';
-import { addressRange } from './address-range.ts';
 import { type Colour, styled } from './colour.ts';
-import { escaped, fenced, type Section } from './markdown.ts';
-import { sameProblems } from './same-problems.ts';
+import { escaped, fenced, NO_SECTION, type Section } from './markdown.ts';
+import { alsoOn, sameProblems } from './same-problems.ts';
 
 /** A change that a deploy leaves for a later run, and what would allow it. */
 export interface Later {
@@ -16,10 +15,12 @@ export interface Later {
 
 /** Joins changes that differ only in the machine. */
 export const leftForLater = (waiting: readonly Problem[] = []): Later[] =>
-  sameProblems(waiting).map(({ problem: { code, message, hint, detail = [] }, hosts }) => {
-    const others = hosts.length < 2 ? '' : ` The same on ${addressRange(hosts.slice(1))}.`;
-    return { code, what: `${message}${others}`, hint, detail };
-  });
+  sameProblems(waiting).map(({ problem: { code, message, hint, detail = [] }, hosts }) => ({
+    code,
+    what: alsoOn(message, hosts.slice(1)),
+    hint,
+    detail,
+  }));
 
 /** Returns one of them for a terminal. */
 export const laterText = ({ code, what, hint, detail }: Later, colour: Colour): string =>
@@ -34,7 +35,7 @@ export function laterBox(rank: number, waiting: readonly Problem[] = []): Sectio
   const all = leftForLater(waiting);
   const body = all.map(({ code, what, hint }) => `> \`${code}\` ${escaped(what)} ${escaped(hint)}  `);
   const before = ['> [!WARNING]', '> **This is left for later. A deploy does everything else.**  '];
-  if (body.length === 0) return { rank, lines: '', before: [], body, after: [] };
+  if (body.length === 0) return NO_SECTION;
   const detail = all.flatMap(one => fenced(one.detail));
   return { rank, lines: 'reasons', before, body, after: ['', ...(detail.length === 0 ? [] : [...detail, ''])] };
 }

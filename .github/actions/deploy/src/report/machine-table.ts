@@ -1,3 +1,4 @@
+import { groupBy } from '../group-by.ts';
 import { visible } from '../safe-text/visible.ts';
 import { addressRanges } from './address-range.ts';
 import type { Style } from './colour.ts';
@@ -43,13 +44,10 @@ export function machineTable(
   machines: readonly MachineState[],
   paint: (style: Style, text: string) => string,
 ): string[] {
-  const groups = new Map<string, MachineState[]>();
-  for (const machine of machines) {
-    const { fe, nodes, releases, if_it_fails } = machine;
-    const key = JSON.stringify([machines.length > ALONE ? fe : machine.address, nodes, releases, if_it_fails]);
-    groups.set(key, [...(groups.get(key) ?? []), machine]);
-  }
-  const rows = [...groups.values()].map(group => ({ cells: cellsOf(group), loss: group[0]?.if_it_fails }));
+  const groups = groupBy(machines, ({ address, fe, nodes, releases, if_it_fails }) =>
+    JSON.stringify([machines.length > ALONE ? fe : address, nodes, releases, if_it_fails]),
+  );
+  const rows = [...groups.values()].map(group => ({ cells: cellsOf(group), loss: group[0].if_it_fails }));
   const all = [HEAD, ...rows.map(({ cells }) => cells)];
   const widths = HEAD.slice(0, -1).map((_, at) => Math.max(...all.map(cells => width(cells[at] ?? ''))) + 2);
   const offset = widths.reduce((sum, one) => sum + one, 0);
@@ -58,7 +56,7 @@ export function machineTable(
     `${line(HEAD)}${HEAD.at(-1)}`,
     ...rows.flatMap(({ cells, loss }) => {
       const [first = '', ...rest] = wrapped(cells.at(-1) ?? '', offset);
-      const style = loss === undefined ? null : STYLE[loss.severity];
+      const style = STYLE[loss.severity];
       const painted = (text: string) => (style === null ? text : paint(style, text));
       return [`${line(cells)}${painted(first.trimStart())}`, ...rest.map(painted)];
     }),
@@ -71,10 +69,8 @@ const LONGEST_NAME = 26;
 /** More machines than these share lines with others that are alike. */
 const ALONE = 10;
 
-function cellsOf(group: readonly MachineState[]): string[] {
-  const [first] = group;
-  if (first === undefined) return [];
-  const { fe, nodes, releases, if_it_fails } = first;
+function cellsOf(group: readonly [MachineState, ...MachineState[]]): string[] {
+  const [{ fe, nodes, releases, if_it_fails }] = group;
   const used = group.flatMap(({ disk_percent }) => disk_percent ?? []);
   const percent = used.length === 0 ? '' : `${Math.floor(Math.max(...used))} %`;
   const count = nodes === null ? '' : `${nodes.count}${nodes.kind === 'CN' ? ' CN' : ''}`;

@@ -51,6 +51,39 @@ export interface Section {
   readonly after: readonly string[];
 }
 
+/** Returns a section that is kept whole, or not at all. */
+export const block = (rank: number, before: readonly string[]): Section => ({
+  rank,
+  lines: '',
+  before,
+  body: [],
+  after: [],
+});
+
+export const NO_SECTION = block(0, []);
+
+/** Returns sentences in one of GitHub's coloured boxes. */
+export function alerts(kind: 'CAUTION' | 'WARNING', rank: number, all: readonly string[]): Section {
+  if (all.length === 0) return NO_SECTION;
+  return {
+    rank,
+    lines: 'warnings',
+    before: [`> [!${kind}]`],
+    body: all.map(one => `> ${escaped(one)}  `),
+    after: [''],
+  };
+}
+
+/** Identifies a text about a cluster, so that the next one replaces it. The name of a cluster is `[a-z0-9-]`. */
+export const marker = (kind: 'plan' | 'drift', cluster: string): string =>
+  `<!-- starrocks-ha:${kind} ${cluster.replace(/[^\w-]/g, '').slice(0, 100)} -->`;
+
+/** GitHub rejects a longer comment, issue or pull request (422). */
+export const TEXT_LIMIT = 65_536;
+
+/** The runner drops the whole summary of a step if it is longer. */
+export const SUMMARY_LIMIT = 1024 * 1024;
+
 /** Every line costs its bytes and one for the line break. */
 const bytes = (lines: readonly string[]): number => lines.reduce((sum, line) => sum + Buffer.byteLength(line) + 1, 0);
 
@@ -59,7 +92,8 @@ const bytes = (lines: readonly string[]): number => lines.reduce((sum, line) => 
  * table or fold stays open. The last line says what is missing.
  * @param whole where to find everything: `the job summary has all`
  */
-export function page(sections: readonly Section[], limit: number, whole: string): string {
+export function page(given: readonly Section[], limit: number, whole: string): string {
+  const sections = given.filter(({ before, body }) => before.length + body.length > 0);
   const all = sections.map((section): Cut => ({ section, kept: section.body.length }));
   if (bytes(text(all, whole)) <= limit) return joined(text(all, whole));
   // Reserve space for the longest possible last line, which names every section.

@@ -1,6 +1,6 @@
 import { addressCell } from './address-range.ts';
 import { clientText } from './impact-text.ts';
-import { escaped, head, row, type Section } from './markdown.ts';
+import { escaped, head, NO_SECTION, row, type Section } from './markdown.ts';
 import { type Phase, phases } from './phases.ts';
 import type { StepOutcome, StepReport, WaveReport } from './run-report.ts';
 
@@ -10,12 +10,12 @@ import type { StepOutcome, StepReport, WaveReport } from './run-report.ts';
  */
 export function phaseTable(waves: readonly WaveReport[], steps: readonly StepReport[] = []): Section {
   const all = phases(waves);
-  const section = { rank: 4, lines: 'phases', before: [], body: [], after: [] };
-  if (all.length === 0) return section;
+  if (all.length === 0) return NO_SECTION;
   const outcomes = new Map(steps.filter(({ outcome }) => outcome !== 'planned').map(one => [one.title, one.outcome]));
   const last = outcomes.size === 0 ? 'Takes about' : 'Outcome';
   return {
-    ...section,
+    rank: 4,
+    lines: 'phases',
     before: ['### In this order', '', ...head(['#', 'What', 'Machines', 'Still available', last])],
     body: all.map((phase, at) =>
       row([

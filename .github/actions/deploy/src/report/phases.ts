@@ -1,4 +1,5 @@
 import { inOrder } from '#compiler/contract/address.ts';
+import { groupBy } from '../group-by.ts';
 import type { Impact } from '../plan/impact.ts';
 import { isTool } from '../world/place.ts';
 import { plural } from '../world/plural.ts';
@@ -99,15 +100,9 @@ function titleOf(waves: readonly WaveReport[]): string {
   if (steps.every(({ service }) => kindOf(service) === 'tool')) return waves[0]?.title ?? '';
   const together = Math.max(...waves.map(wave => wave.steps.length));
   const pace = waves.length === 1 ? 'together' : together === 1 ? 'one at a time' : `up to ${together} at a time`;
-  const groups = new Map<string, number>();
-  for (const { action, service } of steps) {
-    const key = `${VERBS[action] ?? action} ${kindOf(service)}`;
-    groups.set(key, (groups.get(key) ?? 0) + 1);
-  }
-  const parts = [...groups].map(([key, count]) => {
-    const at = key.lastIndexOf(' ');
-    return `${key.slice(0, at)} ${plural(count, key.slice(at + 1))}`;
-  });
+  const named = steps.map(({ action, service }) => ({ verb: VERBS[action] ?? action, kind: kindOf(service) }));
+  const groups = groupBy(named, ({ verb, kind }) => `${verb} ${kind}`);
+  const parts = [...groups.values()].map(group => `${group[0].verb} ${plural(group.length, group[0].kind)}`);
   return `${parts.join(', ')}, ${pace}`;
 }
 

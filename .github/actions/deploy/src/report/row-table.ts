@@ -1,14 +1,15 @@
+import { groupBy } from '../group-by.ts';
 import { plural } from '../world/plural.ts';
 import type { RowChange, RowContract } from '../world/row-contract.ts';
 import { addressRange } from './address-range.ts';
-import { escaped, head, row, type Section } from './markdown.ts';
+import { escaped, head, NO_SECTION, row, type Section } from './markdown.ts';
 
 /** Returns the changes of SHOW FRONTENDS and SHOW BACKENDS as a table. */
 export function rowTable(rows: RowContract | null): Section {
-  const section = { rank: 5, lines: 'rows', before: [], body: [], after: [] };
-  if (rows === null || rows.changes.length === 0) return section;
+  if (rows === null || rows.changes.length === 0) return NO_SECTION;
   return {
-    ...section,
+    rank: 5,
+    lines: 'rows',
     before: [
       `<details><summary>Rows of SHOW FRONTENDS and SHOW BACKENDS: ${rows.changes.length} change</summary>`,
       '',
@@ -25,22 +26,20 @@ type Alike = Pick<RowChange, 'before' | 'after'> & { readonly names: string };
 
 /** Groups rows of the same kind and port that change in the same way: `BE 10.0.0.1–30, port 9050`. */
 function alike(all: readonly RowChange[]): Alike[] {
-  const groups = new Map<string, { readonly change: RowChange; readonly hosts: string[] }>();
-  for (const change of all) {
-    const [, kind, host, port] = ROW.exec(change.row) ?? [];
-    const key = JSON.stringify([kind ?? change.row, port, change.before, change.after]);
-    const group = groups.get(key) ?? { change, hosts: [] };
-    if (host !== undefined) group.hosts.push(host);
-    groups.set(key, group);
-  }
-  return [...groups.values()].map(({ change, hosts }) => {
-    const [, kind, , port] = ROW.exec(change.row) ?? [];
-    const { before, after } = change;
-    return { names: hosts.length < 2 ? change.row : `${kind} ${addressRange(hosts)}, port ${port}`, before, after };
+  const parsed = all.map(change => {
+    const [, kind = change.row, host = '', port] = ROW.exec(change.row) ?? [];
+    return { ...change, kind, host, port };
+  });
+  const groups = groupBy(parsed, ({ kind, port, before, after }) => JSON.stringify([kind, port, before, after]));
+  return [...groups.values()].map(group => {
+    const [{ row: name, kind, port, before, after }] = group;
+    const hosts = group.map(({ host }) => host);
+    return { names: hosts.length < 2 ? name : `${kind} ${addressRange(hosts)}, port ${port}`, before, after };
   });
 }
 
-const ROW = /^([FB]E) ([^:]+):(\d+)$/;
+/** `BE 10.0.0.1:9050`, or `BE [fd00::1]:9050` */
+const ROW = /^([FB]E) \[?(.+?)\]?:(\d+)$/;
 
 export function restOfRows({ changes, unchanged }: RowContract): string {
   if (changes.length === 0) return `All ${plural(unchanged, 'row')} stay as they are: a restart does not change them.`;

@@ -1,4 +1,6 @@
 import type { Problem } from '../error.ts';
+import { groupBy } from '../group-by.ts';
+import { addressAt, withoutAddress } from './address-in-text.ts';
 import { addressRange } from './address-range.ts';
 
 /** A problem and all machines that have it. */
@@ -11,16 +13,8 @@ export interface SharedProblem {
 
 /** Joins problems that differ only in the machine's address. */
 export function sameProblems(all: readonly Problem[]): SharedProblem[] {
-  const groups = new Map<string, { readonly problem: Problem; readonly hosts: string[] }>();
-  for (const problem of all) {
-    const { code, host, step, message } = problem;
-    const said = `${code} ${step} ${message}`;
-    const key = host === null ? said : `${host === '' ? '' : said.replaceAll(host, '')}\0`;
-    const group = groups.get(key) ?? { problem, hosts: [] };
-    if (host !== null) group.hosts.push(host);
-    groups.set(key, group);
-  }
-  return [...groups.values()];
+  const groups = groupBy(all, ({ code, host, step, message }) => keyOf(`${code} ${step} ${message}`, host));
+  return [...groups.values()].map(group => ({ problem: group[0], hosts: group.flatMap(({ host }) => host ?? []) }));
 }
 
 /**
@@ -28,17 +22,20 @@ export function sameProblems(all: readonly Problem[]): SharedProblem[] {
  * @param addresses of all machines
  */
 export function sameTexts(texts: readonly string[], addresses: ReadonlySet<string>): string[] {
-  const groups = new Map<string, { readonly text: string; readonly others: string[] }>();
-  for (const text of texts) {
-    const host = [...(text.match(/[\w.:-]*\w/g) ?? []), ...(text.match(/[\w.-]*\w/g) ?? [])].find(word =>
-      addresses.has(word),
-    );
-    const key = host === undefined ? text : `${text.replaceAll(host, '')}\0`;
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, { text, others: [] });
-    else if (host !== undefined) group.others.push(host);
-  }
-  return [...groups.values()].map(({ text, others }) =>
-    others.length === 0 ? text : `${text} The same on ${addressRange(others)}.`,
-  );
+  const told = texts.map(text => ({ text, host: firstAddress(text, addresses) }));
+  return [...groupBy(told, ({ text, host }) => keyOf(text, host)).values()].map(([{ text }, ...others]) => {
+    const hosts = others.flatMap(({ host }) => host ?? []);
+    return alsoOn(text, hosts);
+  });
+}
+
+/** Adds the other machines, if there are any, to a sentence about the first one. */
+export const alsoOn = (text: string, others: readonly string[]): string =>
+  others.length === 0 ? text : `${text} The same on ${addressRange(others)}.`;
+
+const keyOf = (text: string, host: string | null): string => (host === null ? text : `${withoutAddress(text, host)}\0`);
+
+function firstAddress(text: string, addresses: ReadonlySet<string>): string | null {
+  const named = [...addresses].filter(address => addressAt(text, address) >= 0);
+  return named.sort((a, b) => addressAt(text, a) - addressAt(text, b))[0] ?? null;
 }

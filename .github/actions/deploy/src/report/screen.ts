@@ -2,6 +2,7 @@ import { causeText } from '../diagnose/diagnosis.ts';
 import type { Review } from '../review/review.ts';
 import { visible } from '../safe-text/visible.ts';
 import { span } from '../verify/time-span.ts';
+import { addressAt } from './address-in-text.ts';
 import { addressRange } from './address-range.ts';
 import { type Colour, type Style, styled } from './colour.ts';
 import { clientText } from './impact-text.ts';
@@ -11,7 +12,7 @@ import { phases } from './phases.ts';
 import { plannedStep } from './planned-step.ts';
 import { stopsAll } from './question.ts';
 import type { RunReport, WaveReport } from './run-report.ts';
-import { sameProblems } from './same-problems.ts';
+import { alsoOn, sameProblems } from './same-problems.ts';
 import { fitting } from './table.ts';
 import { isBad, verdict } from './verdict.ts';
 import { COLUMNS, marked, wrapped } from './wrapped.ts';
@@ -95,8 +96,7 @@ const sharedNotes = (mark: Mark, problems: RunReport['problems']): Note[] =>
 function located(text: string, hosts: readonly string[]): string {
   const [host, ...others] = hosts;
   if (host === undefined) return text;
-  if (!text.includes(host)) return `${addressRange(hosts)}: ${text}`;
-  return others.length === 0 ? text : `${text} The same on ${addressRange(others)}.`;
+  return addressAt(text, host) < 0 ? `${addressRange(hosts)}: ${text}` : alsoOn(text, others);
 }
 
 const effectsOf = (waves: readonly WaveReport[]): Note[] => {

@@ -1,4 +1,5 @@
 import type { Problem } from '../error.ts';
+import { groupBy } from '../group-by.ts';
 import type { Deviation } from '../verify/deviation.ts';
 import { plural } from '../world/plural.ts';
 import { addressCell } from './address-range.ts';
@@ -6,28 +7,37 @@ import { failure } from './failure-lead.ts';
 import { interruptionText } from './interruption-text.ts';
 import { keyColumns } from './key-columns.ts';
 import { laterBox } from './left-for-later.ts';
-import { escaped, fenced, head, page, row, runLink, type Section } from './markdown.ts';
+import {
+  alerts,
+  block,
+  escaped,
+  fenced,
+  head,
+  NO_SECTION,
+  page,
+  row,
+  runLink,
+  type Section,
+  SUMMARY_LIMIT,
+} from './markdown.ts';
 import { phaseTable } from './phase-table.ts';
 import { rowTable } from './row-table.ts';
-import type { HostOutcome, HostReport, RunReport, StepOutcome } from './run-report.ts';
+import type { HostOutcome, RunReport, StepOutcome } from './run-report.ts';
 import { failureTitle, hostWord, isBad, took, verdict } from './verdict.ts';
-
-/** The runner drops the whole summary of a step if it is longer. */
-const summaryLimit = 1024 * 1024;
 
 /**
  * Returns the run as GitHub markdown: the verdict, the reasons, the steps, the hosts, and the FE and BE tables.
  * @param limit in bytes; longer text is cut between lines, with a note
  */
-export function summary(report: RunReport, limit = summaryLimit): string {
+export function summary(report: RunReport, limit = SUMMARY_LIMIT): string {
   const bad = isBad(report.outcome);
   const sections = [
-    text(0, [`## ${markOf(report)} ${escaped(bad ? failureTitle(report) : verdict(report))}`, '']),
-    text(0, report.why === null ? [] : [`By ${escaped(report.actor ?? 'somebody')}: ${escaped(report.why)}`, '']),
+    block(0, [`## ${markOf(report)} ${escaped(bad ? failureTitle(report) : verdict(report))}`, '']),
+    block(0, report.why === null ? [] : [`By ${escaped(report.actor ?? 'somebody')}: ${escaped(report.why)}`, '']),
     ...(bad ? failure(report) : []),
-    text(1, report.interruption === undefined ? [] : [escaped(interruptionText(report.interruption)), '']),
+    block(1, report.interruption === undefined ? [] : [escaped(interruptionText(report.interruption)), '']),
     laterBox(2, report.waiting),
-    dangers(report.dangers),
+    alerts('WARNING', 3, report.dangers),
     ...(bad ? [] : [problems(report.problems), diagnoses(report.diagnoses), findings(report.findings)]),
     phaseTable(report.waves, report.steps),
     ...(bad ? [folded(plural(report.findings.length, 'finding'), findings(report.findings))] : []),
@@ -39,17 +49,13 @@ export function summary(report: RunReport, limit = summaryLimit): string {
     rows('SHOW COMPUTE NODES', 8, report.compute_nodes ?? [], bad),
     rows('For clients', 8, report.proxies ?? [], bad),
     rows('Monitoring', 8, report.tools ?? [], bad),
-    text(
+    block(
       6,
       report.advice.flatMap(one => [escaped(one), '']),
     ),
-    text(1, footer(report)),
+    block(1, footer(report)),
   ];
-  return page(
-    sections.filter(section => section.before.length + section.body.length > 0),
-    limit,
-    'the log of this step has all',
-  );
+  return page(sections, limit, 'the log of this step has all');
 }
 
 /** As the comment on a pull request marks the same plan. */
@@ -59,13 +65,9 @@ function markOf({ outcome, waiting, steps }: RunReport): string {
   return outcome === 'differs' && steps.some(step => step.outcome === 'planned') ? '📝' : '✅';
 }
 
-const text = (rank: number, before: readonly string[]): Section => ({ rank, lines: '', before, body: [], after: [] });
-
-const nothing = text(0, []);
-
 const folded = (title: string, section: Section): Section =>
   section.body.length === 0
-    ? nothing
+    ? NO_SECTION
     : {
         ...section,
         before: [
@@ -78,23 +80,12 @@ const folded = (title: string, section: Section): Section =>
       };
 
 function list(rank: number, lines: string, title: string, body: readonly string[]): Section {
-  return body.length === 0 ? nothing : { rank, lines, before: [`### ${title}`, ''], body, after: [''] };
+  return body.length === 0 ? NO_SECTION : { rank, lines, before: [`### ${title}`, ''], body, after: [''] };
 }
 
 function table(rank: number, lines: string, title: string, names: readonly string[], body: readonly string[]): Section {
-  if (body.length === 0) return nothing;
+  if (body.length === 0) return NO_SECTION;
   return { rank, lines, before: [`### ${title}`, '', ...head(names)], body, after: [''] };
-}
-
-function dangers(all: RunReport['dangers']): Section {
-  if (all.length === 0) return nothing;
-  return {
-    rank: 3,
-    lines: 'warnings',
-    before: ['> [!WARNING]'],
-    body: all.map(one => `> ${escaped(one)}  `),
-    after: [''],
-  };
 }
 
 const problems = (all: readonly Problem[]): Section =>
@@ -146,16 +137,10 @@ const hostMark: Record<HostOutcome, string> = {
 
 /** Hosts with the same outcome share a row. */
 function hosts({ hosts: all }: RunReport): Section {
-  const groups = new Map<string, { readonly addresses: string[]; readonly host: HostReport }>();
-  for (const host of all) {
-    const key = JSON.stringify([host.outcome, host.services, host.why]);
-    const group = groups.get(key) ?? { addresses: [], host };
-    group.addresses.push(host.address);
-    groups.set(key, group);
-  }
-  const body = [...groups.values()].map(({ addresses, host: { outcome, services, why } }) =>
+  const groups = groupBy(all, ({ outcome, services, why }) => JSON.stringify([outcome, services, why]));
+  const body = [...groups.values()].map(([{ address, outcome, services, why }, ...others]) =>
     row([
-      addressCell(addresses),
+      addressCell([address, ...others.map(host => host.address)]),
       `${hostMark[outcome]} ${hostWord(outcome)}`,
       services.map(escaped).join(', '),
       escaped(why),
@@ -187,7 +172,7 @@ const steps = ({ steps: all }: RunReport): Section =>
   );
 
 function rows(statement: string, rank: number, all: RunReport['frontends'], closed: boolean): Section {
-  if (all.length === 0) return nothing;
+  if (all.length === 0) return NO_SECTION;
   const names = keyColumns(all);
   return {
     rank,

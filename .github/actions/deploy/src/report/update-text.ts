@@ -1,6 +1,6 @@
 import type { Review } from '../review/review.ts';
 import { comment } from './comment.ts';
-import { escaped, fenced } from './markdown.ts';
+import { escaped, fenced, TEXT_LIMIT } from './markdown.ts';
 
 export interface UpdateText {
   readonly from: string;
@@ -15,9 +15,6 @@ export interface UpdateText {
   readonly reviews: readonly Review[];
   readonly base: string;
 }
-
-/** GitHub's limit for the text of a pull request. */
-const LIMIT = 65_536;
 
 export const updateTitle = (to: string): string => `Update starrocks-ha to ${to}`;
 
@@ -46,6 +43,6 @@ export function updateText({ from, to, notes, source, checked, patches, reviews,
     ...byHand,
     '',
   ].join('\n');
-  const room = Math.floor((LIMIT - Buffer.byteLength(head)) / reviews.length);
+  const room = Math.floor((TEXT_LIMIT - Buffer.byteLength(head)) / reviews.length);
   return [head, ...reviews.map(review => comment(review, { commit: '', base }, room))].join('');
 }

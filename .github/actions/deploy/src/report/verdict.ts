@@ -1,8 +1,11 @@
 import { capital } from '#compiler/diagnostics/capital.ts';
 import { causeText } from '../diagnose/diagnosis.ts';
+import type { Problem } from '../error.ts';
+import { someNames } from '../some-names.ts';
 import { VERBS } from '../verbs.ts';
 import { isLateBackup } from '../verify/backups.ts';
 import { plural } from '../world/plural.ts';
+import { addressAt } from './address-in-text.ts';
 import { addressRange } from './address-range.ts';
 import type { MachineState } from './machine-table.ts';
 import type { HostOutcome, RunOutcome, RunReport } from './run-report.ts';
@@ -22,12 +25,15 @@ export const hostWord = (outcome: HostOutcome): string => hostWords[outcome];
 export const wouldDoTheRest = ({ outcome, hosts }: Pick<RunReport, 'outcome' | 'hosts'>): boolean =>
   outcome === 'refused' && hosts.some(host => host.outcome === 'planned');
 
+/** Whether a problem says that a machine does not answer, which does not keep a run from the others. */
+export const isUnreached = ({ step }: Problem): boolean => step === 'connect' || step === 'observe';
+
 /** Whether a plan only lacks machines that do not answer: a deploy changes all others. */
 const goesOnWithout = ({ steps, problems }: RunReport): boolean =>
   steps.length > 0 &&
   steps.every(({ outcome }) => outcome === 'planned') &&
   problems.length > 0 &&
-  problems.every(({ host, step }) => host !== null && (step === 'connect' || step === 'observe'));
+  problems.every(problem => problem.host !== null && isUnreached(problem));
 
 /** Whether the job of a workflow fails. No deploy begins after a failed plan, so one that can do most things passes. */
 export const failsItsJob = (report: RunReport): boolean =>
@@ -145,8 +151,7 @@ function left({ waiting = [] }: RunReport): string {
 /** After a run for some hosts: says which others still differ; '' if none do. */
 function othersDiffer({ elsewhere = [] }: RunReport): string {
   if (elsewhere.length === 0) return '';
-  const more = elsewhere.length > NAMED ? ` and ${elsewhere.length - NAMED} more` : '';
-  return `Not yet as declared: ${elsewhere.slice(0, NAMED).join(', ')}${more}. A deploy without --hosts and --service changes them.`;
+  return `Not yet as declared: ${someNames(elsewhere, NAMED)}. A deploy without --hosts and --service changes them.`;
 }
 
 const NAMED = 5;
@@ -201,7 +206,7 @@ export function counts({ hosts }: Pick<RunReport, 'hosts'>): string {
 /** @param title may name the machine already */
 function because({ problems, diagnoses, findings }: RunReport, title = ''): string {
   const at = (where: string | null, text: string): string =>
-    where === null || `${title} ${text}`.includes(where) ? text : `${where}: ${text}`;
+    where === null || addressAt(`${title} ${text}`, where) >= 0 ? text : `${where}: ${text}`;
   const [problem] = problems;
   if (problem !== undefined) return at(problem.host, problem.message);
   const [found] = diagnoses;

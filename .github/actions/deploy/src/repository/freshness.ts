@@ -1,4 +1,5 @@
 import { DeployError } from '../error.ts';
+import { someNames } from '../some-names.ts';
 import { check } from './check-generated.ts';
 
 /**
@@ -21,7 +22,7 @@ export async function checkFreshness(clusterFile: string, generated: string): Pr
   if (stale.length === 0) return;
   throw new DeployError({
     code: 'E_STALE_GENERATED',
-    message: `${generated} is not up to date with ${clusterFile}: ${stale.slice(0, 5).join(', ')}${stale.length > 5 ? ` and ${stale.length - 5} more` : ''} differ.`,
+    message: `${generated} is not up to date with ${clusterFile}: ${someNames(stale, 5)} differ.`,
     hint: 'Run `npm run compile`, review the changes, and commit them. Never edit files there by hand.',
   });
 }

@@ -1,4 +1,5 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { someNames } from '../some-names.ts';
 import type { HostWorld } from '../world/world.ts';
 
 const SHOWN = 3;
@@ -14,14 +15,13 @@ export function dataFolders(
   const disks = storing.flatMap(
     ({ address, path }) => machineAt(address)?.disks.find(disk => disk.path === path) ?? [],
   );
+  const folders = [...new Set(storing.map(({ folder }) => folder))];
   const mounts = new Set(disks.flatMap(({ mount }) => mount ?? []));
   const where = [...mounts].map(mount => (mount === '/' ? 'the root disk' : `the disk of ${mount}`));
-  const on = where.length === 0 ? '' : `, on ${listed(where)}`;
+  const on = where.length === 0 ? '' : `, on ${someNames(where, SHOWN)}`;
   const room =
     disks.length === 0 ? '' : ` (${Math.floor(Math.min(...disks.map(({ free }) => free)) / GB)} GB free, or more)`;
-  return [
-    `Data goes to ${listed([...new Set(storing.map(({ folder }) => folder))])}${on}${room}. Another disk later means a copy of all data.`,
-  ];
+  return [`Data goes to ${someNames(folders, SHOWN)}${on}${room}. Another disk later means a copy of all data.`];
 }
 
 const storageOf = ({ address, deploy_dir, be }: CompiledHost) =>
@@ -33,6 +33,3 @@ const storageOf = ({ address, deploy_dir, be }: CompiledHost) =>
       path,
       folder: path.startsWith(`${deploy_dir}/`) ? `${deploy_dir}/data` : path,
     }));
-
-const listed = (names: readonly string[]): string =>
-  `${names.slice(0, SHOWN).join(', ')}${names.length > SHOWN ? ` and ${names.length - SHOWN} more` : ''}`;

@@ -1,5 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { upgradeWarnings, versionChange } from '../rules/upgrade.ts';
+import { someNames } from '../some-names.ts';
 import { isProxy, isTool } from '../world/place.ts';
 import { plural } from '../world/plural.ts';
 import { lookAt, neverRan, type View } from '../world/situation.ts';
@@ -192,9 +193,4 @@ function reasonOf(steps: readonly Step[]): string {
   return isChange && others.length === 0 ? ` (${reason})` : '';
 }
 
-const listed = (names: readonly string[]): string => {
-  const unique = [...new Set(names)];
-  return unique.length <= SHOWN
-    ? unique.join(', ')
-    : `${unique.slice(0, SHOWN).join(', ')} and ${unique.length - SHOWN} more`;
-};
+const listed = (names: readonly string[]): string => someNames([...new Set(names)], SHOWN);

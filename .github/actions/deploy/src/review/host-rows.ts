@@ -19,26 +19,18 @@ export interface HostRow {
 
 export function hostRows(base: ClusterJson | null, head: ClusterJson, steps: readonly Step[]): HostRow[] {
   const before = new Map(base?.hosts.map(host => [host.address, host]));
-  const rows = head.hosts.map((host): HostRow => {
+  const rows = head.hosts.map(host => {
     const what = whatHappens(steps, host.address);
     const isNew = !before.has(host.address);
     const change = isNew ? 'new' : host.maintenance ? 'maintenance' : what.length > 0 ? 'changed' : 'unchanged';
-    return { address: host.address, change, role: roleText(host), isIdle: isIdle(host), ports: portText(host), what };
+    return rowOf(host, change, what);
   });
   const gone = (base?.hosts ?? []).filter(host => !head.hosts.some(one => one.address === host.address));
-  return [
-    ...rows,
-    ...gone.map(
-      (host): HostRow => ({
-        address: host.address,
-        change: 'gone',
-        role: roleText(host),
-        isIdle: isIdle(host),
-        ports: portText(host),
-        what: whatHappens(steps, host.address),
-      }),
-    ),
-  ];
+  return [...rows, ...gone.map(host => rowOf(host, 'gone', whatHappens(steps, host.address)))];
+}
+
+function rowOf(host: CompiledHost, change: HostChange, what: readonly string[]): HostRow {
+  return { address: host.address, change, role: roleText(host), isIdle: isIdle(host), ports: portText(host), what };
 }
 
 const whatHappens = (steps: readonly Step[], address: string): string[] =>

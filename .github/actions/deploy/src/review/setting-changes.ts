@@ -1,5 +1,6 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { Bastion, ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { groupBy } from '../group-by.ts';
 import { ROOT } from '../world/place.ts';
 
 /** A change that is in no file of a machine, but that affects the deploy. */
@@ -22,19 +23,16 @@ const NONE = 'none';
 export function settingChanges(base: ClusterJson | null, head: ClusterJson): SettingChange[] {
   if (base === null) return [];
   const before = new Map(base.hosts.map(host => [host.address, host]));
-  const groups = new Map<string, { name: string; hosts: string[]; before: string; after: string }>();
-  for (const host of head.hosts) {
+  const ofEach = head.hosts.flatMap(host => {
     const was = before.get(host.address);
-    if (was === undefined) continue;
-    for (const change of differing(ofHost(was), ofHost(host))) {
-      const key = JSON.stringify(change);
-      const group = groups.get(key) ?? { ...change, hosts: [] };
-      group.hosts.push(host.address);
-      groups.set(key, group);
-    }
-  }
+    return was === undefined ? [] : differing(ofHost(was), ofHost(host)).map(change => ({ change, host }));
+  });
+  const ofSome = [...groupBy(ofEach, ({ change }) => JSON.stringify(change)).values()].map(group => ({
+    ...group[0].change,
+    hosts: group.map(({ host }) => host.address),
+  }));
   const ofAll = differing(ofCluster(base), ofCluster(head)).map(change => ({ ...change, hosts: [] }));
-  return [...ofAll, ...groups.values()].map(change => ({ ...change, danger: DANGERS[change.name]?.(change) ?? null }));
+  return [...ofAll, ...ofSome].map(change => ({ ...change, danger: DANGERS[change.name]?.(change) ?? null }));
 }
 
 const differing = (before: Values, after: Values) =>

@@ -1,0 +1,23 @@
+import { isIpv6 } from '#compiler/contract/address.ts';
+
+/** Whether an address, or a node's key, is a whole word there: `10.0.0.1` is in `10.0.0.1:9030`, but not in `10.0.0.12`. */
+function isWhole(text: string, address: string, at: number): boolean {
+  const before = text.charAt(at - 1);
+  const after = text.slice(at + address.length, at + address.length + 2);
+  if (/[\w.-]/.test(before) || /^[.-]?\w/.test(after)) return false;
+  return !isIpv6(address) || (before !== ':' && !/^:[\w:]/.test(after));
+}
+
+/** Returns where a text first names an address; -1 if it does not. */
+export function addressAt(text: string, address: string): number {
+  for (let at = text.indexOf(address); at >= 0 && at < text.length; at = text.indexOf(address, at + 1))
+    if (isWhole(text, address, at)) return at;
+  return -1;
+}
+
+/** @param by gets the place of the address in the text */
+export const replaceAddress = (text: string, address: string, by: (at: number) => string): string =>
+  text.replaceAll(address, (_, at) => (isWhole(text, address, at) ? by(at) : address));
+
+/** Returns the part of a text that is the same for all machines. */
+export const withoutAddress = (text: string, address: string): string => replaceAddress(text, address, () => '');
