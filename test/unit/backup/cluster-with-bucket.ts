@@ -7,7 +7,6 @@ import type { Session } from '#deploy/machine/session.ts';
 import type { OnProgress } from '#deploy/run/contract.ts';
 import { Machines } from '#deploy/run/fleet.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
-import { counting } from '#deploy/ssh/counters.ts';
 import { BackupBucket } from '#deploy/starrocks/backup/backup-bucket.ts';
 import type { Backup } from '#deploy/starrocks/backup/manifest.ts';
 import type { Ask } from '#deploy/starrocks/cluster-state.ts';
@@ -15,7 +14,8 @@ import { LiveCluster } from '#deploy/starrocks/live-cluster.ts';
 import { volumeSettings } from '#deploy/starrocks/storage-volume.ts';
 import { type S3Server, startS3 } from '../../sandbox/s3.ts';
 import { parseStatement } from '../../stand-in/fe/statement.ts';
-import { cluster, deployed, emptyMachine, everything } from '../plan/worlds.ts';
+import { cluster, deployed, emptyMachine } from '../plan/worlds.ts';
+import { runOptions } from '../run/run-options.ts';
 import { dial, type FakeFe, fakeFe } from '../starrocks/fake-fe.ts';
 import { transcript } from '../starrocks/transcript.ts';
 import { FakeBackups } from './fake-backups.ts';
@@ -107,26 +107,16 @@ export const desired = { ...others, timeouts: { ...timeouts, lock: 0, image: 0 }
 
 /** Each test has a folder of its own. */
 let folder = 0;
-export const optionsOf = (signal: AbortSignal, dryRun: boolean, onProgress: OnProgress): RunOptions => ({
-  mode: 'backup',
-  desired: {
-    cluster: {
-      ...desired,
-      backup: {
-        location: `s3://starrocks/test-${folder}`,
-        properties: { 'aws.s3.endpoint': s3.endpoint },
-        secrets: { 'aws.s3.access_key': 'BACKUP_ID', 'aws.s3.secret_key': 'BACKUP_KEY' },
-        ...{ every: '1d', prove: '7d', keep: play.keep },
-      },
-    },
-    files: new Map(),
-  },
-  provenance: { repository: 'us/here', commit: '', run: 'ada@laptop', actor: 'ada' },
-  ...{ generated: '', clone: '', headOfMain: async () => null, request: everything, approved: null, why: null },
-  ...{ dryRun, checkWrites: false, password: null, parallelism: 1, onProgress, signal, service_secrets: secrets },
-  connection: { credentials: { privateKey: '', passphrase: null }, knownHosts: [], counters: counting(), signal },
-  secrets: Object.values(secrets),
-});
+export function optionsOf(signal: AbortSignal, dryRun: boolean, onProgress: OnProgress): RunOptions {
+  const backup = {
+    location: `s3://starrocks/test-${folder}`,
+    properties: { 'aws.s3.endpoint': s3.endpoint },
+    secrets: { 'aws.s3.access_key': 'BACKUP_ID', 'aws.s3.secret_key': 'BACKUP_KEY' },
+    ...{ every: '1d', prove: '7d', keep: play.keep },
+  } as const;
+  const keys = { service_secrets: secrets, secrets: Object.values(secrets) };
+  return runOptions({ ...desired, backup }, { mode: 'backup', dryRun, onProgress, signal, ...keys });
+}
 
 export const quick = { pollMs: 5, stillMs: 100 };
 export const gap = { limitMs: 1000, pauseMs: 20 };

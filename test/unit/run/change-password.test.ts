@@ -3,15 +3,14 @@ import { DeployError } from '#deploy/error.ts';
 import type { Session } from '#deploy/machine/session.ts';
 import { type Change, runChange } from '#deploy/run/change-password.ts';
 import { Machines } from '#deploy/run/fleet.ts';
-import type { RunOptions } from '#deploy/run/run-state.ts';
 import { passwordHash } from '#deploy/safe-text/password-hash.ts';
-import { counting } from '#deploy/ssh/counters.ts';
 import type { Ask } from '#deploy/starrocks/cluster-state.ts';
 import { LiveCluster } from '#deploy/starrocks/live-cluster.ts';
 import { formsOf } from '../../e2e/secret-forms.ts';
-import { cluster, deployed, emptyMachine, everything } from '../plan/worlds.ts';
+import { cluster, deployed, emptyMachine } from '../plan/worlds.ts';
 import { type Answer, dial, type FakeFe, fakeFe } from '../starrocks/fake-fe.ts';
 import { transcript } from '../starrocks/transcript.ts';
+import { runOptions } from './run-options.ts';
 
 const [OLD, NEW] = ['the old "one"', 'the new\\one'] as const;
 const change: Change = {
@@ -80,16 +79,7 @@ afterEach(async () => {
   [locked.length, records, deaf, validates] = [0, [], [], 'false'];
 });
 
-const signal = new AbortController().signal;
-const options: RunOptions = {
-  mode: 'password',
-  desired: { cluster: desired, files: new Map() },
-  provenance: { repository: 'us/here', commit: '', run: 'ada@laptop', actor: 'ada' },
-  ...{ generated: '', clone: '', headOfMain: async () => null, request: everything, approved: null, why: null },
-  ...{ dryRun: false, checkWrites: false, password: OLD, parallelism: 1, onProgress: () => undefined, signal },
-  connection: { credentials: { privateKey: '', passphrase: null }, knownHosts: [], counters: counting(), signal },
-  secrets: [OLD, NEW],
-};
+const options = runOptions(desired, { mode: 'password', password: OLD, secrets: [OLD, NEW] });
 
 const run = (more: Partial<Change> = {}, dryRun = false) =>
   runChange({ ...options, dryRun }, { ...change, ...more }, { limitMs: 500, pauseMs: 20 });
@@ -245,4 +235,9 @@ describe('nothing is changed', () => {
     validates = 'true';
     expect(await problems({ wanted })).toEqual(['refused', expect.stringContaining(why)]);
   });
+});
+
+it('names the machines that did not take the record in one sentence, as a deploy does', async () => {
+  vi.spyOn(Machines.prototype, 'record').mockResolvedValue(['10.0.0.1', '10.0.0.2']);
+  expect((await run()).dangers).toEqual(['The record of this run could not be written on 10.0.0.1, 10.0.0.2.']);
 });

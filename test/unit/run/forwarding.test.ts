@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { Machines } from '#deploy/run/fleet.ts';
-import { counting } from '#deploy/ssh/counters.ts';
 import { cluster } from '../plan/worlds.ts';
 import { describeWithSshd, Sshds } from '../ssh/sshd.ts';
+import { runOptions } from './run-options.ts';
 
 describeWithSshd('a machine that carries nothing yet', () => {
   const sshds = new Sshds();
@@ -21,19 +21,9 @@ describeWithSshd('a machine that carries nothing yet', () => {
     const desired = cluster([{}]);
     const ssh = { host: '127.0.0.1', port, user: sshds.user, sudo: false, host_key: hostKey, bastion: null };
     const hosts = desired.hosts.map(host => ({ ...host, address: '127.0.0.1', ssh, deploy_dir: folder }));
-    const machines = new Machines({
-      desired: { cluster: { ...desired, hosts }, files: new Map() },
-      provenance: { repository: 'us/here', commit: '', run: '', actor: '' },
-      connection: {
-        credentials: { privateKey: sshds.key('client').private, passphrase: null },
-        knownHosts: [],
-        counters: counting(),
-        signal: new AbortController().signal,
-      },
-      password: null,
-      parallelism: 1,
-      secrets: [],
-    });
+    const options = runOptions({ ...desired, hosts });
+    const credentials = { privateKey: sshds.key('client').private, passphrase: null };
+    const machines = new Machines({ ...options, connection: { ...options.connection, credentials } });
     try {
       const world = await machines.connect();
       return { seen: world.hosts['127.0.0.1'], problem: machines.unreached.get('127.0.0.1')?.problem };

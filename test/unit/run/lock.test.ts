@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import type { OnProgress } from '#deploy/run/contract.ts';
 import { type Lockable, lockHosts } from '#deploy/run/lock.ts';
 import { type LockOwner, unknown, type World } from '#deploy/world/world.ts';
 import { cluster, deployed, emptyMachine, emptyWorld, withMachine } from '../plan/worlds.ts';
@@ -41,11 +42,15 @@ class Locks {
   }
 }
 
-const never = new AbortController().signal;
-const quiet = () => undefined;
+/** The options of a run that waits so many seconds for a lock. */
+const patient = (desired: ClusterJson, seconds: number) => ({
+  desired: { cluster: { ...desired, timeouts: { ...desired.timeouts, lock: seconds } } },
+  onProgress: () => undefined,
+  signal: new AbortController().signal,
+});
 
-function lock(locks: Locks, desired: ClusterJson, world: World, touched: readonly string[], limit = 0) {
-  return lockHosts(locks.of('mine'), desired, world, touched, limit, quiet, never);
+function lock(locks: Locks, desired: ClusterJson, world: World, touched: readonly string[]) {
+  return lockHosts(patient(desired, 0), locks.of('mine'), world, touched);
 }
 
 const silent = (world: World, ...addresses: readonly string[]): World => ({
@@ -145,12 +150,12 @@ describe('a machine that another run holds', () => {
     const locks = new Locks();
     locks.held.set('10.0.0.2', 'other');
     const told: string[] = [];
-    const freed = (host: string, by: LockOwner | null) => {
-      told.push(`${host} ${by?.run}`);
+    const freed: OnProgress = ({ host, doing }) => {
+      told.push(`${host}: ${doing}`);
       locks.held.delete('10.0.0.2');
     };
-    await lockHosts(locks.of('mine'), three, deployed(three), [], 60, freed, never);
-    expect(told).toEqual(['10.0.0.2 other']);
+    await lockHosts({ ...patient(three, 60), onProgress: freed }, locks.of('mine'), deployed(three), []);
+    expect(told).toEqual(['10.0.0.2: waiting for the lock of other (ada)']);
     expect([...locks.held]).toEqual([
       ['10.0.0.1', 'mine'],
       ['10.0.0.2', 'mine'],
@@ -160,8 +165,8 @@ describe('a machine that another run holds', () => {
   it('is not waited for by a run that is cancelled', async () => {
     const locks = new Locks();
     locks.held.set('10.0.0.2', 'other');
-    const cancelled = AbortSignal.abort();
-    const waiting = lockHosts(locks.of('mine'), three, deployed(three), [], 60, quiet, cancelled);
+    const cancelled = { ...patient(three, 60), signal: AbortSignal.abort() };
+    const waiting = lockHosts(cancelled, locks.of('mine'), deployed(three), []);
     await expect(waiting).rejects.toThrow('10.0.0.2 is locked by other');
     expect([...locks.held]).toEqual([['10.0.0.2', 'other']]);
   });
@@ -171,7 +176,7 @@ describe('a machine that another run holds', () => {
     const inside: string[] = [];
     const most: number[] = [];
     const go = async (run: string, world: World, touched: readonly string[]) => {
-      await lockHosts(locks.of(run), three, world, touched, 60, quiet, never);
+      await lockHosts(patient(three, 60), locks.of(run), world, touched);
       inside.push(run);
       most.push(inside.length);
       await new Promise(resolve => setImmediate(resolve));

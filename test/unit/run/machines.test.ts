@@ -2,24 +2,11 @@ import { expect, it, vi } from 'vitest';
 import { DeployError } from '#deploy/error.ts';
 import { Sessions } from '#deploy/machine/sessions.ts';
 import { Machines } from '#deploy/run/fleet.ts';
-import { counting } from '#deploy/ssh/counters.ts';
 import { cluster } from '../plan/worlds.ts';
+import { runOptions } from './run-options.ts';
 
 /** A run that has reached nobody. */
-const machines = () =>
-  new Machines({
-    desired: { cluster: cluster([{}, {}, {}]), files: new Map() },
-    provenance: { repository: 'us/here', commit: '', run: '', actor: '' },
-    connection: {
-      credentials: { privateKey: '', passphrase: null },
-      knownHosts: [],
-      counters: counting(),
-      signal: new AbortController().signal,
-    },
-    password: null,
-    parallelism: 1,
-    secrets: [],
-  });
+const machines = () => new Machines(runOptions(cluster([{}, {}, {}])));
 
 it('a statement that no FE can be reached for says which kind of machine is missing', async () => {
   const running = machines().run({ kind: 'sql', statement: { kind: 'createImage', when: 'before' } }, 'more');

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { approvalText } from '#deploy/run/approval-text.ts';
-import { prepare, type RunInput } from '#deploy/run/start.ts';
+import type { RunInput } from '#deploy/run/start.ts';
 import type { Verb } from '#deploy/verbs.ts';
 import { Project } from '../../e2e/project.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
@@ -16,30 +16,8 @@ beforeAll(() => {
 afterAll(() => project.remove());
 
 function whyOf(mode: Verb, changes: Partial<RunInput>, event?: string): Promise<string | null> {
-  const input: RunInput = {
-    ...{
-      mode,
-      generated: project.generated,
-      clusterFile: null,
-      knownHosts: '',
-      credentials: { privateKey, passphrase: null },
-    },
-    ...{
-      password: null,
-      token: null,
-      hosts: [],
-      service: '',
-      reason: ' ',
-      approved: '',
-      dryRun: false,
-      checkWrites: false,
-      parallelism: 1,
-      timeouts: '',
-    },
-    ...changes,
-  };
-  const env = event === undefined ? {} : { GITHUB_EVENT_NAME: event };
-  return prepare(input, env, () => undefined, new AbortController().signal).then(
+  project.env = event === undefined ? {} : { GITHUB_EVENT_NAME: event };
+  return project.prepare(mode, { reason: ' ', ...changes }).then(
     options => options.why,
     error => error.problem.code,
   );

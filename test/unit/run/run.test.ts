@@ -2,10 +2,10 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { Session } from '#deploy/machine/session.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { counting } from '#deploy/ssh/counters.ts';
 import type { Step } from '#deploy/world/step.ts';
 import { unknown, type World } from '#deploy/world/world.ts';
-import { cluster, deployed, everything, meets, withRows } from '../plan/worlds.ts';
+import { cluster, deployed, meets, withRows } from '../plan/worlds.ts';
+import { runOptions } from './run-options.ts';
 
 /** A planner that restarts all FEs together wherever the real one restarts one. */
 vi.resetModules();
@@ -49,28 +49,8 @@ const both = (fe_conf: string, be_conf: string) => cluster([{}, {}, {}].map(() =
 const changed = both('x', 'x');
 const met = (was: ClusterJson): World => meets(changed, deployed(was));
 
-async function deploy(doing: (string | null)[] = []): Promise<RunReport> {
-  const signal = new AbortController().signal;
-  return run({
-    mode: 'deploy',
-    desired: { cluster: changed, files: new Map() },
-    provenance: { repository: '', commit: '', run: '', actor: '' },
-    generated: '',
-    clone: '',
-    headOfMain: async () => null,
-    request: everything,
-    approved: null,
-    why: null,
-    dryRun: false,
-    checkWrites: false,
-    connection: { credentials: { privateKey: '', passphrase: null }, knownHosts: [], counters: counting(), signal },
-    password: null,
-    parallelism: 1,
-    onProgress: event => void doing.push(event.doing),
-    signal,
-    secrets: [],
-  });
-}
+const deploy = (doing: (string | null)[] = []): Promise<RunReport> =>
+  run(runOptions(changed, { onProgress: event => void doing.push(event.doing) }));
 
 /** Every machine gives its lock, and answers as in this world. */
 const lockable = (world: World) =>

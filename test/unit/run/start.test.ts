@@ -1,14 +1,9 @@
-import { generateKeyPairSync } from 'node:crypto';
 import { afterAll, describe, expect, it } from 'vitest';
-import { prepare, type RunInput } from '#deploy/run/start.ts';
+import type { RunInput } from '#deploy/run/start.ts';
 import { Project } from '../../e2e/project.ts';
+import { keyPair } from '../../sandbox/key-pair.ts';
 
-const { privateKey } = generateKeyPairSync('rsa', {
-  modulusLength: 2048,
-  publicKeyEncoding: { type: 'spki', format: 'pem' },
-  privateKeyEncoding: { type: 'pkcs1', format: 'pem' },
-});
-const project = new Project(privateKey);
+const project = new Project(keyPair().private);
 afterAll(() => project.remove());
 
 /** A cluster whose `starrocks.password` says that, and a run to which `given` is given. */
@@ -21,25 +16,8 @@ async function prepared(
   project.compile(
     `cluster: test\nstarrocks: { version: 3.3.18, password: ${declared} }\nmaster_host: 10.0.0.1\nmonitoring: { host: 10.0.0.1 }\nhosts: [10.0.0.1, 10.0.0.2, 10.0.0.3]\n`,
   );
-  const input: RunInput = {
-    mode: 'deploy',
-    generated: project.generated,
-    clusterFile: null,
-    knownHosts: '/nowhere',
-    credentials: { privateKey, passphrase: null },
-    password: given,
-    token: null,
-    hosts: [],
-    service: '',
-    reason: '',
-    approved: '',
-    dryRun: false,
-    checkWrites: false,
-    parallelism: 1,
-    timeouts: '',
-    ...more,
-  };
-  return prepare(input, env, () => undefined, new AbortController().signal);
+  project.env = env;
+  return project.prepare('deploy', { password: given, ...more });
 }
 
 describe('one service', () => {

@@ -133,17 +133,20 @@ const missingFrom = (databases: readonly Database[], copies: Copies, problems: r
 
 /** Writes the manifest last: with it, the backup exists. */
 async function conclude(
-  { options, connected: { bucket } }: BucketRun,
+  run: BucketRun,
   copies: Copies,
   about: Pick<Manifest, 'name' | 'release' | 'repository' | 'missing' | 'metadata'>,
 ): Promise<Manifest> {
-  const { cluster } = options.desired.cluster;
+  const { cluster } = run.options.desired.cluster;
   const each = <T>(of: (copy: Copy) => T) =>
     Object.fromEntries([...copies].map(([database, copy]) => [database, of(copy)]));
-  await bucket.write(`${about.name}/${OBJECTS.rows}`, json(each(copy => copy.rows)));
+  await run.writeJson(
+    `${about.name}/${OBJECTS.rows}`,
+    each(copy => copy.rows),
+  );
   const databases = each(({ snapshot, timestamp, as_of, tables }) => ({ snapshot, timestamp, as_of, tables }));
   const manifest: Manifest = { format: 1, cluster, ...about, databases };
-  await bucket.write(`${about.name}/${OBJECTS.manifest}`, json(manifest));
+  await run.writeJson(`${about.name}/${OBJECTS.manifest}`, manifest);
   return manifest;
 }
 
@@ -168,8 +171,6 @@ async function proveNew(run: BucketRun, manifest: Manifest): Promise<string> {
     return 'not proven: the next backup tries again';
   }
 }
-
-const json = (value: unknown): string => `${JSON.stringify(value, null, 1)}\n`;
 
 const withoutTable = ({ what, why }: Missing): Problem =>
   problem({

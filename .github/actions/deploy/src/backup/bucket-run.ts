@@ -1,9 +1,11 @@
 import { DeployError, type Problem, problem } from '../error.ts';
-import type { RunReport, StepReport } from '../report/run-report.ts';
+import type { RunReport } from '../report/run-report.ts';
+import { checkNoChoice } from '../run/chosen-hosts.ts';
+import { firstWorld } from '../run/fleet.ts';
 import { carriedOut, leave } from '../run/frame.ts';
-import { lockHosts, tellsOwner } from '../run/lock.ts';
+import { lockHosts } from '../run/lock.ts';
 import { runReport } from '../run/make-report.ts';
-import { outcomeOfSteps } from '../run/outcome-of-steps.ts';
+import { OwnSteps } from '../run/own-steps.ts';
 import { newState, type RunOptions } from '../run/run-state.ts';
 import { prepare } from '../run/start.ts';
 import { unreachedProblems } from '../run/unreached-problems.ts';
@@ -14,7 +16,7 @@ import { repositoryName } from '../starrocks/backup/manifest.ts';
 import type { ToRestore } from '../starrocks/backup/restore-database.ts';
 import { tryStorage } from '../starrocks/try-storage.ts';
 import { bytes } from '../world/gates.ts';
-import { type BackendRow, type ClusterRows, unknown, type World } from '../world/world.ts';
+import { type BackendRow, type ClusterRows, unknown } from '../world/world.ts';
 import { Connected } from './connected.ts';
 
 /** StarRocks repeats failed uploads for a day, and says so only in its row. */
@@ -43,7 +45,7 @@ export class BucketRun {
   question: string | null = null;
   /** The table that has a restored one beside it. */
   beside: string | null = null;
-  #steps: readonly StepReport[] = [];
+  readonly #steps = new OwnSteps();
   #rows: ClusterRows | null = null;
 
   constructor(options: RunOptions, { pace = PACE, connected = new Connected(options) }: Means = {}) {
@@ -62,10 +64,10 @@ export class BucketRun {
     try {
       await carriedOut(signal, work, problem(interrupted), one => this.problems.push(one));
       const { started, problems, notes, advice, headline, question, beside } = this;
-      const outcome = outcomeOfSteps(problems, this.#steps, dryRun ? 'differs' : 'changed');
+      const outcome = this.#steps.outcome(problems, dryRun ? 'differs' : 'changed');
       const report = runReport(this.options, machines, { ...newState(), started, problems, notes, advice });
       const own = { outcome, headline, ...(question !== null && { question }), ...(beside !== null && { beside }) };
-      return redactData({ ...report, ...own, steps: this.#steps, hosts: [] }, secrets);
+      return redactData({ ...report, ...own, steps: this.#steps.all, hosts: [] }, secrets);
     } finally {
       sql.close();
       await leave(machines, signal);
@@ -77,24 +79,15 @@ export class BucketRun {
   }
 
   plan(steps: readonly { readonly title: string; readonly reason: string }[]): void {
-    this.#steps = steps.map(step => ({
-      ...{ ...step, host: null, service: null, outcome: 'planned', started: null, ended: null },
-    }));
+    this.#steps.plan(steps);
   }
 
   /** Does the next steps. One that cannot be done does not keep the run from the others. */
   async each<T>(all: readonly T[], code: Problem['code'], work: (one: T) => Promise<string>): Promise<void> {
     for (const one of all) {
-      const at = this.#steps.findIndex(({ outcome }) => outcome === 'planned');
-      const tell = (news: Partial<StepReport>) => {
-        this.#steps = this.#steps.map((step, index) => (index === at ? { ...step, ...news } : step));
-      };
-      tell({ outcome: 'running', started: new Date().toISOString() });
       try {
-        const reason = await work(one);
-        tell({ outcome: 'done', ended: new Date().toISOString(), reason });
+        await this.#steps.next(() => work(one));
       } catch (error) {
-        tell({ outcome: 'failed', ended: new Date().toISOString() });
         if (!(error instanceof DeployError) || error.problem.code !== code) throw error;
         this.problems.push(error.problem);
       }
@@ -113,8 +106,7 @@ export class BucketRun {
     const rows = await machines.live.rows({ hosts: connected.hosts, cluster: unknown('not asked yet') });
     if (rows.known) {
       this.#rows = rows.value;
-      const leader = rows.value.frontends.find(({ role }) => role === 'LEADER');
-      checkLogging(leader?.version ?? options.desired.cluster.version, settings);
+      checkLogging(this.release, settings);
       return rows.value;
     }
     const [first] = machines.live.frontends().length === 0 ? unreachedProblems(machines.unreached, null) : [];
@@ -142,6 +134,11 @@ export class BucketRun {
     const [ask] = machines.live.frontends();
     const timeoutMs = this.options.desired.cluster.timeouts.query * 1000;
     if (ask !== undefined) await tryStorage(ask, settings, { key: 'backup', timeoutMs });
+  }
+
+  /** @param name of the object in the bucket */
+  async writeJson(name: string, value: unknown): Promise<void> {
+    await this.connected.bucket.write(name, `${JSON.stringify(value, null, 1)}\n`);
   }
 
   /** How a restore works in this run. */
@@ -184,14 +181,7 @@ export class BucketRun {
   async underLock<T>(work: () => Promise<T>, touched: readonly string[] = []): Promise<T> {
     const { connected, options } = this;
     const { machines } = connected;
-    const { cluster } = options.desired;
-    const waiting = tellsOwner(options.onProgress);
-    const world = (): World => ({
-      hosts: connected.hosts,
-      cluster: this.#rows === null ? unknown('not asked yet') : { known: true, value: this.#rows },
-      ...{ leaving: [], answers: {}, switches: {} },
-    });
-    const lock = () => lockHosts(machines, cluster, world(), touched, cluster.timeouts.lock, waiting, options.signal);
+    const lock = () => lockHosts(options, machines, firstWorld(connected.hosts, this.#rows), touched);
     try {
       await lock().catch(async error => {
         if (!(error instanceof DeployError) || /^E_(LOCKED|NO_MAJORITY)$/.test(error.problem.code)) throw error;
@@ -202,7 +192,7 @@ export class BucketRun {
       if (options.signal.aborted) throw new DeployError(BEFORE_LOCK);
       return await work();
     } finally {
-      await Promise.all([...machines.locked].map(address => machines.release(address)));
+      await machines.releaseAll();
     }
   }
 }
@@ -221,11 +211,7 @@ export const timeText = (iso: string): string => `${iso.slice(0, 16).replace('T'
  * @throws DeployError for a problem that a person must fix first
  */
 export async function prepareForAll(what: string, ...asked: Parameters<typeof prepare>): Promise<RunOptions> {
-  const [{ hosts, service }] = asked;
-  if (hosts.length === 0 && service === '') return prepare(...asked);
-  throw new DeployError({
-    code: 'E_INPUT',
-    message: `${what} is of the whole cluster, and not of some hosts.`,
-    hint: 'Choose no hosts and no service.',
-  });
+  const [input] = asked;
+  checkNoChoice(input, `${what} is of the whole cluster, and not of some hosts.`);
+  return prepare(...asked);
 }

@@ -1,7 +1,7 @@
 import { DeployError } from '../error.ts';
-import type { BackupBucket } from '../starrocks/backup/backup-bucket.ts';
 import { OBJECTS } from '../starrocks/backup/manifest.ts';
 import type { Restored } from '../starrocks/backup/restore-database.ts';
+import type { BucketRun } from './bucket-run.ts';
 
 /** Whether rows have come back, and none is missing. Empty tables prove nothing. */
 export const isProof = (all: readonly Restored[]): boolean => {
@@ -18,17 +18,14 @@ export interface Proof {
 }
 
 /**
- * Notes in the bucket that a backup has proven itself.
+ * Notes in the bucket that a backup has proven itself. If that fails, the report says so.
  * @param name of the backup
- * @returns why it is not noted, in sentences; null if it is
  */
-export async function noteProof(bucket: BackupBucket, name: string, proof: Proof): Promise<string | null> {
-  const text = JSON.stringify({ format: 1, at: new Date().toISOString(), ...proof }, null, 1);
+export async function noteProof(run: BucketRun, name: string, proof: Proof): Promise<void> {
   try {
-    await bucket.write(`${name}/${OBJECTS.proof}`, `${text}\n`);
-    return null;
+    await run.writeJson(`${name}/${OBJECTS.proof}`, { format: 1, at: new Date().toISOString(), ...proof });
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
-    return `The bucket does not know yet that this backup has proven itself. ${error.problem.message}`;
+    run.notes.push(`The bucket does not know yet that this backup has proven itself. ${error.problem.message}`);
   }
 }

@@ -128,8 +128,7 @@ async function concluded(run: BucketRun, name: string, database: string, result:
   if (problems.length > 0) return `${all} came back, and not as it was`;
   if (!isProof([restored])) throw nothingToCompare(name);
   const rows = Object.fromEntries([...restored.tables].map(([table, one]) => [`${database}.${table}`, one.rows]));
-  const refused = await noteProof(run.connected.bucket, name, { rows, values: [...values.keys()] });
-  if (refused !== null) run.notes.push(refused);
+  await noteProof(run, name, { rows, values: [...values.keys()] });
   const sum = Object.values(rows).reduce((total, count) => total + count, 0);
   const how =
     values.size === 0 ? '' : `, and ${values.size === restored.tables.size ? 'their' : 'some of their'} values`;

@@ -98,8 +98,7 @@ async function carryOut(run: BucketRun, wanted: Wanted): Promise<void> {
   });
   if (isProof(all)) {
     const rows = Object.fromEntries(all.flatMap(one => [...one.tables].map(([table, { rows }]) => [table, rows])));
-    const refused = await noteProof(bucket, manifest.name, { rows, values: [] });
-    if (refused !== null) run.notes.push(refused);
+    await noteProof(run, manifest.name, { rows, values: [] });
     await tellPrometheus(run);
   }
   if (wanted.what === ALL) await define(run, await bucket.read(`${manifest.name}/${OBJECTS.definitions}`));

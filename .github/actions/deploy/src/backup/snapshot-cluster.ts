@@ -27,7 +27,7 @@ export async function snapshotCluster(run: BucketRun): Promise<void> {
       ...{ format: 1, name, cluster: options.desired.cluster.cluster, release: run.release, repository: '' },
       ...{ databases: {}, missing: [], cluster_snapshot: newest.path },
     };
-    await bucket.write(`${name}/${OBJECTS.manifest}`, `${JSON.stringify(manifest, null, 1)}\n`);
+    await run.writeJson(`${name}/${OBJECTS.manifest}`, manifest);
     await forget(run, before, name);
     return `as of ${timeText(newest.made.toISOString())}`;
   });

@@ -9,6 +9,7 @@ import { DeployError } from '../error.ts';
 import { HERE } from '../report/checks-text.ts';
 import { readDesired } from '../repository/desired.ts';
 import { checkFreshness } from '../repository/freshness.ts';
+import { secretValue } from '../repository/secret-value.ts';
 import { nameOfKeys } from '../ssh/credentials.ts';
 import { parseKnownHosts } from '../ssh/known-hosts.ts';
 import { ROOT } from '../world/place.ts';
@@ -50,7 +51,7 @@ export async function checkout(options: TerminalOptions): Promise<Checked[]> {
     return `${keys} can be used`;
   });
   if (cluster.password_env !== null) {
-    const there = Boolean(process.env[cluster.password_env]);
+    const there = secretValue(process.env[cluster.password_env]) !== '';
     found.push(
       here(
         `password of ${cluster.user ?? ROOT}`,

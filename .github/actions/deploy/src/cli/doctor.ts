@@ -10,7 +10,7 @@ import { wrapped } from '../report/wrapped.ts';
 import { readDesired } from '../repository/desired.ts';
 import { dataFolders } from '../review/data-folders.ts';
 import { type Examination, Examiner } from '../run/examine.ts';
-import { prepare } from '../run/start.ts';
+import { prepareWithoutSql } from '../run/start.ts';
 import { plural } from '../world/plural.ts';
 import { checkGitHub, gitHubSteps, repositoryOf } from './at-github.ts';
 import { checkout, NEEDED } from './checkout.ts';
@@ -77,9 +77,7 @@ function fixable(seen: Examination): string[] {
 
 /** Looks at the machines, and gives them what they lack if the person wants it. */
 async function examined(options: DoctorOptions): Promise<Examination> {
-  // No SQL is asked: a password that is missing must not keep the machines from being looked at.
-  const input = { ...(await inputOf('status', options)), password: '' };
-  const examiner = new Examiner(await prepare(input, process.env, () => undefined, new AbortController().signal));
+  const examiner = new Examiner(await prepareWithoutSql(await inputOf('status', options), process.env));
   try {
     const seen = await examiner.look();
     if (options.fix !== true) return seen;

@@ -7,12 +7,13 @@ import { inventoryMachines } from '../machine/inventory-machines.ts';
 import { problemText } from '../report/problem-text.ts';
 import { confSecrets } from '../repository/conf-secrets.ts';
 import { readDesired } from '../repository/desired.ts';
+import { secretVariables } from '../repository/service-secrets.ts';
 import { redactor } from '../safe-text/redact.ts';
 import { visible, visibleLine } from '../safe-text/visible.ts';
 import { quote } from '../ssh/quote.ts';
 import type { Reach } from '../ssh/reach.ts';
 import { shortScript } from '../ssh/short-script.ts';
-import { containersOf, servicesOf } from '../world/place.ts';
+import { containersOf } from '../world/place.ts';
 import { Lines, written } from './named-lines.ts';
 import { ownKeys } from './own-keys.ts';
 import { hostKeys, machinesOf, ownReach, type SiteMachine, type SiteOptions } from './site.ts';
@@ -178,15 +179,15 @@ const aborted = (signal: AbortSignal): Promise<void> =>
     else signal.addEventListener('abort', () => setTimeout(done, 500), { once: true });
   });
 
-async function secretsOf({ address, generated }: FollowOptions): Promise<string[]> {
+/** Returns the values that no line may show. */
+export async function secretsOf({
+  address,
+  generated,
+}: Pick<FollowOptions, 'address' | 'generated'>): Promise<string[]> {
   if (address !== undefined) return [];
   const desired = await readDesired(generated);
-  const { password_env, hosts, shared_data } = desired.cluster;
-  const names = [
-    ...(password_env === null ? [] : [password_env]),
-    ...hosts.flatMap(servicesOf).flatMap(({ secrets = {} }) => Object.values(secrets)),
-    ...Object.values(shared_data?.secrets ?? {}),
-  ];
+  const { cluster } = desired;
+  const names = [cluster.password_env ?? [], ...Object.values(secretVariables(cluster))].flat();
   return [...confSecrets(desired), ...names.map(name => process.env[name]?.trim() ?? '')];
 }
 

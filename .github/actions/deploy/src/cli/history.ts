@@ -1,14 +1,12 @@
 import { historyText } from '../report/history-text.ts';
 import { problemText } from '../report/problem-text.ts';
 import { readHistory } from '../run/history.ts';
-import { prepare } from '../run/start.ts';
+import { prepareWithoutSql } from '../run/start.ts';
 import { inputOf, type TerminalOptions } from './terminal-options.ts';
 
 /** The last runs that changed something, newest first. */
 export async function history(options: TerminalOptions): Promise<number> {
-  // No SQL is asked, so nobody needs the password.
-  const input = { ...(await inputOf('status', options)), password: '' };
-  const run = await prepare(input, process.env, () => undefined, new AbortController().signal);
+  const run = await prepareWithoutSql(await inputOf('status', options), process.env);
   const { runs, unreached } = await readHistory(run);
   for (const { problem } of unreached.values()) process.stderr.write(`${problemText(problem)}\n`);
   if (options.json === true) process.stdout.write(`${JSON.stringify(runs, null, 2)}\n`);

@@ -12,7 +12,7 @@ import type { RunReport } from '../report/run-report.ts';
 import { readDesired } from '../repository/desired.ts';
 import { checkFreshness } from '../repository/freshness.ts';
 import { Examiner } from '../run/examine.ts';
-import { prepare } from '../run/start.ts';
+import { prepareWithoutSql } from '../run/start.ts';
 import { visible } from '../safe-text/visible.ts';
 import { parseKnownHosts } from '../ssh/known-hosts.ts';
 import { askYesNo } from './ask.ts';
@@ -68,8 +68,8 @@ function unprepared({ hosts, waves, problems, waiting = [], frontends }: RunRepo
 export async function preparePlanned(options: TerminalOptions, plan: RunReport): Promise<boolean> {
   const hosts = unprepared(plan);
   if (hosts.length === 0) return false;
-  const input = { ...(await inputOf('status', { ...options, hosts: hosts.join(',') })), password: '' };
-  const examiner = new Examiner(await prepare(input, process.env, () => undefined, new AbortController().signal));
+  const input = await inputOf('status', { ...options, hosts: hosts.join(',') });
+  const examiner = new Examiner(await prepareWithoutSql(input, process.env));
   try {
     return (await prepareMachines(examiner, await examiner.look(), {})) !== null;
   } finally {

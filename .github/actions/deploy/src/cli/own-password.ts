@@ -1,6 +1,8 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../error.ts';
 import { readDesired } from '../repository/desired.ts';
+import { secretValue } from '../repository/secret-value.ts';
+import { newVariableOf } from '../run/new-password.ts';
 import { bounded } from '../starrocks/cluster-state.ts';
 import { reachedFes } from '../starrocks/leader-session.ts';
 import { aboutPassword, login } from '../starrocks/login.ts';
@@ -29,7 +31,7 @@ export async function ownPassword(mode: Verb, options: Options, attempt?: Try): 
   if (known !== undefined || !canAsk()) return known ?? null;
   const { cluster } = await readDesired(options.generated);
   const { user = ROOT, password_env: variable } = cluster;
-  if (variable === null || /[^\r\n]/.test(process.env[variable] ?? '')) return null;
+  if (variable === null || secretValue(process.env[variable]) !== '') return null;
   const verdictOn = attempt ?? (password => tried(password, cluster, options));
   // It may be the first one.
   if (mode === 'password' && (await verdictOn(null)) === 'right') return null;
@@ -55,9 +57,10 @@ export async function ownPassword(mode: Verb, options: Options, attempt?: Try): 
 export async function newPassword(generated: string, name: string | undefined): Promise<string | null> {
   const { cluster } = await readDesired(generated);
   const { user = ROOT, password_env } = cluster;
-  const variable = name ?? `${password_env}_NEW`;
+  if (password_env === null) return null;
+  const variable = name ?? newVariableOf(password_env);
   const known = typed.get(`${generated}\0new`);
-  if (password_env === null || process.env[variable] || known !== undefined || !canAsk()) return known ?? null;
+  if (secretValue(process.env[variable]) !== '' || known !== undefined || !canAsk()) return known ?? null;
   for (let left = TRIES; left > 0; left -= 1) {
     const password = await askHidden(`New StarRocks password of ${user} on ${cluster.cluster}: `, variable);
     if (!password) return null;

@@ -1,4 +1,5 @@
 import { DeployError } from '../error.ts';
+import { secretValue } from '../repository/secret-value.ts';
 import { aboutPassword } from '../starrocks/login.ts';
 import { SqlFailure } from '../starrocks/sql-failure.ts';
 import { askHidden, canAsk } from './ask.ts';
@@ -25,7 +26,7 @@ export async function withPassword<W extends Where, T>(
   work: (access: W & { readonly password: string | null }) => Promise<T>,
   variable = VARIABLE,
 ): Promise<T> {
-  let password = process.env[variable] || null;
+  let password = secretValue(process.env[variable]) || null;
   for (let tried = 0; ; tried += 1) {
     try {
       return await work({ ...where, password });

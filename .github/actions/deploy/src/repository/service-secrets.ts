@@ -3,6 +3,15 @@ import { DeployError } from '../error.ts';
 import type { Env } from '../github/client.ts';
 import { VERBS, type Verb } from '../verbs.ts';
 import { servicesOf } from '../world/place.ts';
+import { secretValue } from './secret-value.ts';
+
+/** Returns the environment variables that cluster.yaml names for secrets, except that of the StarRocks password. */
+export const secretVariables = ({ hosts, registry_login, shared_data, backup }: ClusterJson) => ({
+  inConf: hosts.flatMap(servicesOf).flatMap(({ secrets = {} }) => Object.values(secrets)),
+  ofRegistry: registry_login === undefined ? [] : [registry_login.password_env],
+  ofVolume: Object.values(shared_data?.secrets ?? {}),
+  ofBackup: Object.values(backup?.secrets ?? {}),
+});
 
 /**
  * Returns the values of the environment variables that `fe_secrets`, `be_secrets`, `images.login`, `shared_data.secrets` and, for a backup or a restore,
@@ -12,19 +21,15 @@ import { servicesOf } from '../world/place.ts';
  * @throws DeployError E_SECRET_MISSING, E_INPUT
  */
 export function serviceSecrets(
-  { hosts, shared_data, backup, registry_login }: ClusterJson,
+  cluster: ClusterJson,
   { mode, dryRun }: { readonly mode: Verb; readonly dryRun: boolean },
   env: Env,
 ): Readonly<Record<string, string>> {
-  const ofVolume = Object.values(shared_data?.secrets ?? {});
-  const ofBackup = Object.values(backup?.secrets ?? {});
-  const ofRegistry = registry_login === undefined ? [] : [registry_login.password_env];
-  // A secret that was saved with a line break at its end is meant without it.
-  const given = (name: string) => [name, env[name]?.replace(/[\r\n]+$/, '') ?? ''] as const;
+  const { inConf, ofRegistry, ofVolume, ofBackup } = secretVariables(cluster);
+  const given = (name: string) => [name, secretValue(env[name])] as const;
   const isBackup = mode === 'backup' || mode === 'restore';
   if (!isBackup && (!VERBS[mode].startsServices || dryRun))
     return Object.fromEntries([...ofVolume, ...ofBackup].map(given).filter(([, value]) => value !== ''));
-  const inConf = new Set(hosts.flatMap(servicesOf).flatMap(({ secrets = {} }) => Object.values(secrets)));
   const values = [
     ...new Set(isBackup ? ofBackup : [...inConf, ...ofRegistry, ...(mode === 'deploy' ? ofVolume : [])]),
   ].map(given);
@@ -37,7 +42,7 @@ export function serviceSecrets(
       hint: `Set it; in a workflow, write \`${first}: \${{ secrets.${first} }}\` under \`env\` of the step that runs the Action.`,
     });
   }
-  const long = values.find(([name, value]) => !isBackup && inConf.has(name) && /[\r\n\0]/.test(value));
+  const long = values.find(([name, value]) => !isBackup && inConf.includes(name) && /[\r\n\0]/.test(value));
   if (long === undefined) return Object.fromEntries(values);
   throw new DeployError({
     code: 'E_INPUT',

@@ -10,6 +10,7 @@ import { redact } from '../safe-text/redact.ts';
 import { VERBS } from '../verbs.ts';
 import { RESTARTS } from '../world/step.ts';
 import { nodeKey, type World } from '../world/world.ts';
+import { requestedHosts } from './chosen-hosts.ts';
 import type { Machines } from './fleet.ts';
 import type { RunOptions, RunState } from './run-state.ts';
 import { withCauses } from './with-causes.ts';
@@ -44,9 +45,8 @@ const changesOf = ({ records }: RunState): ReadonlyMap<string, string> =>
   );
 
 export async function collectLogs(options: RunOptions, machines: Machines): Promise<LogText[]> {
-  const { cluster } = options.desired;
-  const { hosts, service } = options.request;
-  const chosen = cluster.hosts.filter(({ address, maintenance }) => !maintenance && (hosts?.has(address) ?? true));
+  const { service } = options.request;
+  const chosen = requestedHosts(options).filter(({ maintenance }) => !maintenance);
   const answers = await probe(
     options,
     machines,

@@ -1,7 +1,7 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { DeployError, orNull } from '../error.ts';
+import { DeployError } from '../error.ts';
 import { removedHosts } from '../repository/removed-hosts.ts';
-import { type Connection, connect } from '../ssh/connect.ts';
+import { Reach } from '../ssh/reach.ts';
 import { deadline } from '../starrocks/deadline.ts';
 import { machinesOf, type World } from '../world/world.ts';
 import type { RunOptions } from './run-state.ts';
@@ -30,16 +30,15 @@ export async function cameBack(options: RunOptions, { hosts }: World): Promise<C
 }
 
 async function runs({ address, ssh }: CompiledHost, { desired, connection }: RunOptions): Promise<boolean> {
-  const bastions = new Map<string, Promise<Connection>>();
-  const there = await connect({ ...ssh, address }, { ...connection, bastions, limitSeconds: LIMIT_MS / 1000 });
+  const reach = new Reach({ ...connection, limitSeconds: LIMIT_MS / 1000 });
   try {
+    const there = await reach.to({ ...ssh, address });
     const limits = { timeoutMs: LIMIT_MS, maxBytes: 2 ** 20 };
     const { stdout } = await there.exec(`${ssh.sudo ? 'sudo -n ' : ''}${LIST}`, limits);
     const label = `starrocks-ha.cluster=${desired.cluster.cluster}`;
     return stdout.split('\n').some(line => line.includes(label) && /"State":"(running|restarting)"/.test(line));
   } finally {
-    there.close();
-    for (const bastion of bastions.values()) void orNull(bastion).then(one => one?.close());
+    reach.close();
   }
 }
 

@@ -2,23 +2,25 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError, type Problem } from '../error.ts';
 import type { Env } from '../github/client.ts';
 import { auditRecord } from '../report/audit-record.ts';
-import type { HostReport, RunReport, StepReport } from '../report/run-report.ts';
+import type { HostReport, RunReport } from '../report/run-report.ts';
 import { readDesired } from '../repository/desired.ts';
+import { secretValue } from '../repository/secret-value.ts';
 import { redactData } from '../safe-text/redact.ts';
 import type { Patience } from '../starrocks/apply-statement.ts';
 import type { Ask } from '../starrocks/cluster-state.ts';
 import { lackOf, openWithAny, type PasswordChange, replacePassword } from '../starrocks/replace-password.ts';
 import { ROOT } from '../world/place.ts';
-import { type ClusterRows, known, type World } from '../world/world.ts';
+import type { ClusterRows } from '../world/world.ts';
+import { checkNoChoice } from './chosen-hosts.ts';
 import type { OnProgress } from './contract.ts';
-import { Machines } from './fleet.ts';
+import { firstWorld, type Machines, machinesAt } from './fleet.ts';
 import { carriedOut, leave } from './frame.ts';
-import { GRACE_MS, Grace } from './grace.ts';
-import { lockHosts, tellsOwner } from './lock.ts';
+import { writeRecord } from './keep-record.ts';
+import { lockHosts } from './lock.ts';
 import { Logins } from './logins.ts';
 import { runReport } from './make-report.ts';
-import { type NewPassword, readNewPassword, unusable } from './new-password.ts';
-import { outcomeOfSteps } from './outcome-of-steps.ts';
+import { type NewPassword, newVariableOf, readNewPassword, unusable } from './new-password.ts';
+import { OwnSteps } from './own-steps.ts';
 import { newState, type RunOptions } from './run-state.ts';
 import { prepare, type RunInput } from './start.ts';
 import { unreachedProblems } from './unreached-problems.ts';
@@ -45,19 +47,19 @@ export async function changePassword(
   const { cluster } = await readDesired(input.generated);
   const { user = ROOT, password_env: oldVariable } = cluster;
   if (oldVariable === null) throw undeclared();
-  if (input.hosts.length > 0 || input.service !== '') throw notForSome();
-  const newVariable = variable ?? `${oldVariable}_NEW`;
+  checkNoChoice(input, 'The password is the same on all hosts, so it cannot be changed on some of them.');
+  const newVariable = variable ?? newVariableOf(oldVariable);
   const wanted = readNewPassword(value ?? env[newVariable], newVariable);
   // The user may have none yet.
-  const isGiven = /[^\r\n]/.test(input.password ?? env[oldVariable] ?? '');
+  const isGiven = secretValue(input.password ?? env[oldVariable]) !== '';
   const options = await prepare({ ...input, password: isGiven ? input.password : '' }, env, onProgress, signal);
   const secrets = [...options.secrets, wanted];
   return runChange({ ...options, secrets }, { user, old: options.password, wanted, oldVariable, newVariable });
 }
 
 interface Progress {
-  /** null if there is nothing to do. */
-  step: StepReport | null;
+  /** None if there is nothing to do. */
+  readonly steps: OwnSteps;
   hosts: readonly HostReport[];
   readonly problems: Problem[];
   readonly notes: string[];
@@ -77,24 +79,19 @@ const REPLAY: Patience = { limitMs: 30_000, pauseMs: 500 };
 
 /** One run from observation to report. Problems are in the report; only defects of ours are thrown. */
 export async function runChange(options: RunOptions, change: Change, replay = REPLAY): Promise<RunReport> {
-  const { desired, signal, secrets, provenance, connection, parallelism } = options;
-  const { cluster } = desired;
+  const { desired, signal, secrets, provenance } = options;
   const started = new Date();
-  const machines = new Machines({
-    // Only FEs know passwords.
-    desired: { ...desired, cluster: { ...cluster, hosts: cluster.hosts.filter(({ fe }) => fe !== null) } },
-    ...{ provenance, connection, parallelism, secrets, password: change.old },
-  });
-  const progress: Progress = { step: null, hosts: [], problems: [], notes: [] };
+  // Only FEs know passwords.
+  const frontends = desired.cluster.hosts.filter(({ fe }) => fe !== null);
+  const machines = machinesAt(frontends, { ...options, password: change.old });
+  const progress: Progress = { steps: new OwnSteps(), hosts: [], problems: [], notes: [] };
   const run: Run = { options, change, machines, progress, replay };
   try {
     await carriedOut(signal, carryOut(run), cutShort, problem => progress.problems.push(problem));
     const report = redactData(reportOf(run, started), secrets);
-    if (!hasBegun(progress)) return report;
+    if (!progress.steps.hasBegun) return report;
     const record = auditRecord(report, provenance.repository, null);
-    const kept = machines.record(machines.locked, `${JSON.stringify(record)}\n`);
-    const unwritten = (await Grace.of(signal).within(GRACE_MS.record, kept)) ?? [...machines.locked];
-    const lost = unwritten.map(address => `The record of this run could not be written on ${address}.`);
+    const lost = await writeRecord(machines, machines.locked, record, signal);
     return { ...report, dangers: [...report.dangers, ...lost], record };
   } finally {
     await leave(machines, signal);
@@ -112,12 +109,14 @@ async function carryOut(run: Run): Promise<void> {
   const leader = await findLeader(logins, run);
   if (leader.password !== change.wanted) {
     await checkRule(logins, leader, change);
-    progress.step = planned(leader, change);
+    const step = planned(leader, change);
+    progress.steps.plan([step]);
     if (options.dryRun) return;
-    const world: World = { hosts, cluster: known(leader.rows), leaving: [], answers: {}, switches: {} };
-    await lock(run, world);
-    doing(progress.step.title);
-    await act(progress, progress.step, replacePassword(logins.way(leader.ask), change));
+    // A deploy that ran at the same time would lose its login.
+    await lockHosts(options, machines, firstWorld(hosts, leader.rows), []);
+    if (options.signal.aborted) throw new DeployError(cutShort);
+    doing(step.title);
+    await progress.steps.next(() => replacePassword(logins.way(leader.ask), change).then(() => null));
   }
   doing('logging in at every FE');
   progress.hosts = await loginEverywhere(logins, run, leader.rows);
@@ -174,32 +173,10 @@ async function checkRule(logins: Logins, { ask, password }: Leader, change: Chan
   );
 }
 
-const planned = ({ password }: Leader, { user, newVariable }: Change): StepReport => ({
-  ...{ title: `set ${user}'s password`, host: null, service: null },
+const planned = ({ password }: Leader, { user, newVariable }: Change) => ({
+  title: `set ${user}'s password`,
   reason: `${user} ${password === null ? 'has none yet, and gets' : 'gets'} the one in ${newVariable}`,
-  ...{ outcome: 'planned', started: null, ended: null },
 });
-
-/** A deploy that ran at the same time would lose its login. */
-async function lock({ options, machines }: Run, world: World): Promise<void> {
-  const { desired, signal, onProgress } = options;
-  const waiting = tellsOwner(onProgress);
-  await lockHosts(machines, desired.cluster, world, [], desired.cluster.timeouts.lock, waiting, signal);
-  if (signal.aborted) throw new DeployError(cutShort);
-}
-
-async function act(progress: Progress, step: StepReport, work: Promise<void>): Promise<void> {
-  const begun = { ...step, started: new Date().toISOString() };
-  const over = (outcome: 'done' | 'failed') => ({ ...begun, outcome, ended: new Date().toISOString() });
-  progress.step = { ...begun, outcome: 'running' };
-  try {
-    await work;
-    progress.step = over('done');
-  } catch (error) {
-    progress.step = over('failed');
-    throw error;
-  }
-}
 
 /** Logs in anew at every registered FE. @returns a line for each */
 async function loginEverywhere(logins: Logins, run: Run, { frontends }: ClusterRows): Promise<HostReport[]> {
@@ -227,7 +204,7 @@ async function loginAt(
     if (has !== 'another' && !has.known) return { outcome: 'not-reached', why: has.reason };
     if (has !== 'another' && has.value === change.wanted)
       return {
-        outcome: progress.step === null ? 'unchanged' : 'applied',
+        outcome: progress.steps.hasBegun ? 'applied' : 'unchanged',
         why: `${change.user} logs in with the new password`,
       };
     if (performance.now() >= end)
@@ -244,16 +221,13 @@ function notReached(address: string, { options, machines }: Run): LoginResult {
   return { outcome: 'not-reached', why: why ?? 'its machine was not reached' };
 }
 
-const hasBegun = ({ step }: Progress): boolean => step !== null && step.started !== null;
-
 function reportOf({ options, machines, change, progress }: Run, started: Date): RunReport {
-  const { step, hosts, problems, notes } = progress;
-  const steps = step === null ? [] : [step];
-  const outcome = outcomeOfSteps(problems, steps);
+  const { steps, hosts, problems, notes } = progress;
+  const outcome = steps.outcome(problems, 'converged');
   const report = runReport(options, machines, { ...newState(), started, problems, notes });
   return {
     ...report,
-    ...{ outcome, steps },
+    ...{ outcome, steps: steps.all },
     // Where no FE was asked, its reader wants to know why.
     hosts: hosts.length === 0 && problems.length > 0 ? report.hosts : hosts,
     ...(outcome === 'changed' || outcome === 'converged' ? { todo: todo(change) } : {}),
@@ -274,13 +248,6 @@ const undeclared = () =>
     code: 'E_PASSWORD_MISSING',
     message: 'cluster.yaml does not say that root has a password.',
     hint: 'Write `password: true` under `starrocks`, and compile. A deploy then gives root the password in STARROCKS_PASSWORD, if it has none.',
-  });
-
-const notForSome = () =>
-  new DeployError({
-    code: 'E_INPUT',
-    message: 'The password is the same on all hosts, so it cannot be changed on some of them.',
-    hint: 'Choose no hosts and no service.',
   });
 
 const wrong = ({ user, old, oldVariable, newVariable }: Change) =>

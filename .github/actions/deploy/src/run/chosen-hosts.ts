@@ -1,11 +1,32 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../error.ts';
+import type { RunOptions } from './run-state.ts';
 
 /** @param wanted addresses, or [] for all. @throws DeployError E_UNKNOWN_HOST */
 export function chosenHosts({ hosts }: Pick<ClusterJson, 'hosts'>, wanted: readonly string[]): readonly CompiledHost[] {
   const addresses = hosts.map(({ address }) => address);
   checkAddresses(addresses, wanted, 'in cluster.yaml');
   return wanted.length === 0 ? hosts : hosts.filter(({ address }) => wanted.includes(address));
+}
+
+/** Returns the declared hosts that a run is about. */
+export const requestedHosts = ({
+  desired,
+  request,
+}: Pick<RunOptions, 'desired' | 'request'>): readonly CompiledHost[] =>
+  desired.cluster.hosts.filter(({ address }) => request.hosts?.has(address) ?? true);
+
+/**
+ * Refuses a choice of hosts or of a service.
+ * @param why a sentence that says why the run is for the whole cluster
+ * @throws DeployError E_INPUT
+ */
+export function checkNoChoice(
+  { hosts, service }: { readonly hosts: readonly string[]; readonly service: string },
+  why: string,
+): void {
+  if (hosts.length === 0 && service === '') return;
+  throw new DeployError({ code: 'E_INPUT', message: why, hint: 'Choose no hosts and no service.' });
 }
 
 /** @param where such as `in cluster.yaml`. @throws DeployError E_UNKNOWN_HOST */

@@ -9,7 +9,8 @@ import { DeployError } from '../error.ts';
 import { makeChangeCommand } from '../machine/make-change.ts';
 import { parseProbe, probeCommand } from '../machine/probe.ts';
 import { type HostWorld, machinesOf } from '../world/world.ts';
-import { Machines } from './fleet.ts';
+import { requestedHosts } from './chosen-hosts.ts';
+import { type Machines, machinesAt } from './fleet.ts';
 import type { RunOptions } from './run-state.ts';
 
 export interface ExaminedMachine {
@@ -53,12 +54,9 @@ export class Examiner {
   readonly #machines: Machines;
 
   constructor(options: RunOptions) {
-    const { cluster } = options.desired;
-    const { hosts: wanted } = options.request;
     this.#options = options;
-    this.#hosts = cluster.hosts.filter(({ address }) => wanted?.has(address) ?? true);
-    const desired = { ...options.desired, cluster: { ...cluster, hosts: this.#hosts } };
-    this.#machines = new Machines({ ...options, desired });
+    this.#hosts = requestedHosts(options);
+    this.#machines = machinesAt(this.#hosts, options);
   }
 
   /** Runs the checks of `doctor`. */

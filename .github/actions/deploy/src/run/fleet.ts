@@ -12,7 +12,7 @@ import { volumeSettings } from '../starrocks/storage-volume.ts';
 import type { Operation } from '../world/operation.ts';
 import { placesOf } from '../world/place.ts';
 import type { Statement } from '../world/sql-operations.ts';
-import { unknown, type World } from '../world/world.ts';
+import { type ClusterRows, known, unknown, type World } from '../world/world.ts';
 import type { Fleet, Scope } from './contract.ts';
 
 export interface MachinesOptions {
@@ -64,14 +64,13 @@ export class Machines implements Fleet {
   /** Connects to all machines. @returns the first observation of them and of the cluster */
   async connect(): Promise<World> {
     const hosts = await this.observeMachines();
-    const before: World = { hosts, cluster: unknown('not asked yet'), leaving: [], answers: {}, switches: {} };
     // `observe` sends no question to nodes of machines without containers, so test here whether these forward ports.
     const bare = [...this.#hosts.values()].filter(({ address }) => {
       const answer = hosts[address];
       return answer?.known === true && answer.value.containers.length === 0;
     });
     const [world] = await Promise.all([
-      this.observe(before, { machines: [], answers: 'all' }),
+      this.observe(firstWorld(hosts, null), { machines: [], answers: 'all' }),
       ...bare.map(host => this.connections.forwards(host)),
     ]);
     return { ...world, hosts: this.connections.withoutDeaf(world.hosts) };
@@ -167,6 +166,10 @@ export class Machines implements Fleet {
     return this.#sessions.release(address);
   }
 
+  async releaseAll(): Promise<void> {
+    await Promise.all([...this.locked].map(address => this.release(address)));
+  }
+
   logs(address: string, service: ServiceName): Promise<string> {
     return this.#sessions.logs(address, service);
   }
@@ -184,6 +187,18 @@ export class Machines implements Fleet {
   disconnect(): void {
     this.connections.close();
   }
+}
+
+/** Returns the machines of a run that connects to these hosts only. */
+export function machinesAt(hosts: readonly CompiledHost[], options: MachinesOptions): Machines {
+  const { desired } = options;
+  return new Machines({ ...options, desired: { ...desired, cluster: { ...desired.cluster, hosts } } });
+}
+
+/** Returns the world before any node was asked whether it answers. @param rows null if no FE was asked for them */
+export function firstWorld(hosts: World['hosts'], rows: ClusterRows | null): World {
+  const cluster = rows === null ? unknown('not asked yet') : known(rows);
+  return { hosts, cluster, leaving: [], answers: {}, switches: {} };
 }
 
 /** Adds what leaves a machine to what stays there. */

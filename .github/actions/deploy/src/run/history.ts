@@ -1,7 +1,8 @@
 import type { DeployError } from '../error.ts';
 import { historyCommand, parseHistory } from '../machine/history.ts';
 import type { AuditRecord } from '../report/run-report.ts';
-import { Machines } from './fleet.ts';
+import { requestedHosts } from './chosen-hosts.ts';
+import { machinesAt } from './fleet.ts';
 import type { RunOptions } from './run-state.ts';
 
 export interface History {
@@ -13,9 +14,8 @@ export interface History {
 
 /** Reads the records that the chosen machines keep of the runs that changed them. */
 export async function readHistory(options: RunOptions): Promise<History> {
-  const { desired, request } = options;
-  const hosts = desired.cluster.hosts.filter(({ address }) => request.hosts?.has(address) ?? true);
-  const machines = new Machines({ ...options, desired: { ...desired, cluster: { ...desired.cluster, hosts } } });
+  const hosts = requestedHosts(options);
+  const machines = machinesAt(hosts, options);
   const runs = new Map<string, AuditRecord & { hosts: string[] }>();
   try {
     await machines.observeMachines();

@@ -32,10 +32,9 @@ export async function keepRecord(
   const begun = state.records.filter(({ outcome }) => outcome !== 'not-begun');
   if (freed.length === 0 && begun.length === 0) return {};
   const record = redactData(auditRecord(report(), provenance.repository, state.before), secrets);
-  const grace = Grace.of(signal);
   // A record is written under the machine's lock, which is free now.
   const locking = freed.map(host => orNull(machines.open(host).then(session => session.lock())));
-  await grace.within(GRACE_MS.record, Promise.all(locking));
+  await Grace.of(signal).within(GRACE_MS.record, Promise.all(locking));
   const stays = (address: string | null): boolean =>
     address !== null && machines.locked.has(address) && cluster.hosts.some(host => host.address === address);
   const isCertain = begun.every(({ step, outcome }) => stays(step.host) && outcome !== 'running');
@@ -44,9 +43,18 @@ export async function keepRecord(
     ...(isCertain ? [] : machines.locked),
     ...freed.map(host => host.address),
   ]);
-  const kept = machines.record(keepers, `${JSON.stringify(record)}\n`);
-  const unwritten = (await grace.within(GRACE_MS.record, kept)) ?? [...keepers];
-  if (unwritten.length > 0)
-    learn(state, { notes: [`The record of this run could not be written on ${unwritten.join(', ')}.`] });
+  learn(state, { notes: await writeRecord(machines, keepers, record, signal) });
   return { record };
+}
+
+/** Writes the record on these locked machines. @returns a sentence about those that did not take it; [] if all did */
+export async function writeRecord(
+  machines: Machines,
+  keepers: ReadonlySet<string>,
+  record: AuditRecord,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const kept = machines.record(keepers, `${JSON.stringify(record)}\n`);
+  const unwritten = (await Grace.of(signal).within(GRACE_MS.record, kept)) ?? [...keepers];
+  return unwritten.length === 0 ? [] : [`The record of this run could not be written on ${unwritten.join(', ')}.`];
 }

@@ -6,7 +6,6 @@ import type { Session } from '../machine/session.ts';
 import type { Plan } from '../plan/plan.ts';
 import { majority } from '../world/gates.ts';
 import { type HostWorld, type Known, known, type LockOwner, type World } from '../world/world.ts';
-import type { OnProgress } from './contract.ts';
 import type { Machines } from './fleet.ts';
 import type { RunOptions } from './run-state.ts';
 
@@ -18,23 +17,14 @@ export interface Lockable {
   release(address: string): Promise<void>;
 }
 
-/** Says whose lock a run waits for. */
-export const tellsOwner =
-  (onProgress: OnProgress) =>
-  (host: string, owner: LockOwner | null): void => {
-    const by = owner === null ? 'another run' : `${owner.run} (${owner.actor})`;
-    onProgress({ host, service: null, doing: `waiting for the lock of ${by}` });
-  };
+type Locking = Pick<RunOptions, 'onProgress' | 'signal'> & { readonly desired: Pick<RunOptions['desired'], 'cluster'> };
 
 /**
  * Locks the machines that a plan needs, and observes the cluster again under the lock.
  * @throws DeployError as `lockHosts` does
  */
 export async function lock(options: RunOptions, machines: Machines, before: World, plan: Plan): Promise<World> {
-  const { desired, onProgress, signal } = options;
-  const { cluster } = desired;
-  const waiting = tellsOwner(onProgress);
-  const seen = await lockHosts(machines, cluster, before, plan.hosts, cluster.timeouts.lock, waiting, signal);
+  const seen = await lockHosts(options, machines, before, plan.hosts);
   const hosts = { ...before.hosts, ...seen };
   return machines.observe({ ...before, hosts }, { machines: [], answers: 'all' });
 }
@@ -47,18 +37,16 @@ export async function lock(options: RunOptions, machines: Machines, before: Worl
  * rest together, because thirty machines would cost thirty round trips. That cannot deadlock: a run that finds a host
  * taken releases everything. Two runs whose FE lists share no majority still share the hosts that they touch.
  * @returns the locked machines, as observed under the lock
- * @throws DeployError E_LOCKED with the owner of the lock after `limitSeconds`, E_NO_MAJORITY
+ * @throws DeployError E_LOCKED with the owner of the lock after `timeouts.lock`, E_NO_MAJORITY
  */
 export async function lockHosts(
+  { desired: { cluster }, onProgress, signal }: Locking,
   machines: Lockable,
-  cluster: ClusterJson,
   world: World,
   touched: readonly string[],
-  limitSeconds: number,
-  waiting: (host: string, owner: LockOwner | null) => void,
-  signal: AbortSignal,
 ): Promise<World['hosts']> {
   const { arbiters, rest } = wanted(cluster, world, touched);
+  const limitSeconds = cluster.timeouts.lock;
   const end = performance.now() + limitSeconds * 1000;
   for (;;) {
     const seen: Record<string, Known<HostWorld>> = {};
@@ -67,7 +55,8 @@ export async function lockHosts(
     busy ??= (await Promise.all(rest.map(host => lockOne(machines, host, seen)))).find(one => one !== null) ?? null;
     if (busy === null) return seen;
     await Promise.all([...arbiters, ...rest].map(host => machines.release(host.address)));
-    waiting(busy.host.address, busy.owner);
+    const by = busy.owner === null ? 'another run' : `${busy.owner.run} (${busy.owner.actor})`;
+    onProgress({ host: busy.host.address, service: null, doing: `waiting for the lock of ${by}` });
     if (performance.now() >= end || signal.aborted) throw locked(busy, limitSeconds);
     // The pause is random, because two runs that gave way to each other must not do so for ever.
     await sleep(PAUSE_MS * (0.5 + Math.random()));

@@ -1,18 +1,22 @@
 import { DeployError } from '../error.ts';
+import { secretValue } from '../repository/secret-value.ts';
 
 export interface NewPassword {
-  /** Environment variable that holds it; null for the old password's variable with `_NEW` at its end. */
+  /** Environment variable that holds it; null for that of `newVariableOf`. */
   readonly variable: string | null;
   /** The password itself, from an input of a workflow; null: read the variable. */
   readonly value: string | null;
 }
+
+/** Returns the variable that holds the new password unless a person names another. */
+export const newVariableOf = (oldVariable: string): string => `${oldVariable}_NEW`;
 
 /**
  * Reads the new password as a deploy will read it later.
  * @throws DeployError E_NEW_PASSWORD if people or programs could not log in with it
  */
 export function readNewPassword(value: string | undefined, variable: string): string {
-  const password = value?.replace(/[\r\n]+$/, '') ?? '';
+  const password = secretValue(value);
   if (password === '')
     throw unusable(`${variable} is empty`, `Put the new password into the environment variable ${variable}.`);
   if (/\p{Cc}/u.test(password))

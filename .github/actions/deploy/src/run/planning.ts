@@ -5,6 +5,7 @@ import { makePlan, type Plan } from '../plan/plan.ts';
 import { prove } from '../prove/prove.ts';
 import { checkSuccession } from '../repository/provenance.ts';
 import type { World } from '../world/world.ts';
+import { requestedHosts } from './chosen-hosts.ts';
 import { notApproved } from './not-approved.ts';
 import type { RunOptions } from './run-state.ts';
 
@@ -15,13 +16,12 @@ export async function planFrom(options: RunOptions, world: World): Promise<Plan>
 }
 
 async function checkMarkers(options: RunOptions, world: World): Promise<void> {
-  const { desired, clone, provenance, request } = options;
+  const { desired, clone, provenance } = options;
   let asked: Promise<string | null> | undefined;
   const head = () => (asked ??= options.headOfMain());
-  for (const { address } of desired.cluster.hosts) {
+  for (const { address } of requestedHosts(options)) {
     const answer = world.hosts[address];
     if (answer?.known !== true || answer.value.marker?.cluster !== desired.cluster.cluster) continue;
-    if (request.hosts !== null && !request.hosts.has(address)) continue;
     await checkSuccession(clone, provenance, address, answer.value.marker, head);
   }
 }

@@ -1,5 +1,5 @@
 import { machinesOfOthers } from '../conditions/access.ts';
-import { type Problem, problem } from '../error.ts';
+import type { Problem } from '../error.ts';
 import type { Plan } from '../plan/plan.ts';
 import type { RunReport } from '../report/run-report.ts';
 import { redactData } from '../safe-text/redact.ts';
@@ -10,6 +10,7 @@ import { failures } from '../world/step.ts';
 import { nodeKey, type World } from '../world/world.ts';
 import { apply, rebalance } from './apply.ts';
 import { collectLogs, explain, preflight } from './ask-machines.ts';
+import { cutShort } from './cancelled.ts';
 import { Machines } from './fleet.ts';
 import { carriedOut, leave, reported } from './frame.ts';
 import { keepRecord, unfinished } from './keep-record.ts';
@@ -97,7 +98,7 @@ async function deploy(run: Run, world: World): Promise<boolean> {
   if (acts && plan.problems.length === 0) {
     learn(state, { problems: await act(run, before, plan) });
     if (!isLed(world) && (await moreLeave(options, state.world))) {
-      await Promise.all([...machines.locked].map(address => machines.release(address)));
+      await machines.releaseAll();
       state.problems = [];
       await carryOut(run);
       return false;
@@ -145,10 +146,3 @@ function verified({ desired, mode }: RunOptions, { before, world, records, waiti
   // If the leader cannot be asked, the problems say so already.
   return problems.length === 0 ? found : found.filter(({ kind }) => kind !== 'unknown');
 }
-
-/** Everything that it had begun is among its steps. */
-const cutShort = problem({
-  code: 'E_CANCELLED',
-  message: 'The run was cancelled while it waited for an answer.',
-  hint: 'Run it again: the next deploy finishes any step that was interrupted.',
-});

@@ -9,6 +9,7 @@ import { confSecrets } from '../repository/conf-secrets.ts';
 import { type Desired, readDesired } from '../repository/desired.ts';
 import { checkFreshness } from '../repository/freshness.ts';
 import { headOfMain, provenance } from '../repository/provenance.ts';
+import { secretValue } from '../repository/secret-value.ts';
 import { serviceSecrets } from '../repository/service-secrets.ts';
 import { counting } from '../ssh/counters.ts';
 import { type Credentials, keyringOf } from '../ssh/credentials.ts';
@@ -120,6 +121,10 @@ export async function prepare(
   };
 }
 
+/** Does the same for a command that sends no SQL, so that nobody needs the password, and that shows no progress. */
+export const prepareWithoutSql = (input: RunInput, env: Env): Promise<RunOptions> =>
+  prepare({ ...input, password: '' }, env, () => undefined, new AbortController().signal);
+
 const DAY = 86_400;
 
 /** Replaces limits of cluster.yaml with those of this run. @throws DeployError E_INPUT */
@@ -144,8 +149,7 @@ function withTimeouts({ cluster, ...rest }: Desired, wanted: string): Desired {
 function passwordOf(cluster: ClusterJson, given: string | null, env: Env): string | null {
   // '' comes from commands that send no SQL.
   if (cluster.password_env === null || given === '') return null;
-  // `echo … | gh secret set` and editors add a line break at the end, which is no part of the password.
-  const value = (given ?? env[cluster.password_env])?.replace(/[\r\n]+$/, '');
+  const value = secretValue(given ?? env[cluster.password_env]);
   if (value && !/[\r\n]/.test(value)) return value;
   if (value) {
     throw new DeployError({

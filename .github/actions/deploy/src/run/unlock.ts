@@ -2,6 +2,7 @@ import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
 import { quote } from '../ssh/quote.ts';
 import type { LockOwner, World } from '../world/world.ts';
+import { requestedHosts } from './chosen-hosts.ts';
 import type { Machines } from './fleet.ts';
 import type { RunOptions, RunState } from './run-state.ts';
 import unlockScript from './unlock.sh';
@@ -13,14 +14,14 @@ type LockState = 'free' | 'alive' | 'left' | 'freed' | 'stuck';
  * Reports who holds the locks, and frees those of dead runs. A lock that stays held is a problem, except in a dry run.
  */
 export async function unlock(
-  { desired, request, dryRun }: RunOptions,
+  options: RunOptions,
   machines: Machines,
   { hosts }: World,
 ): Promise<Pick<RunState, 'freed' | 'notes' | 'problems' | 'ended'>> {
-  const locked = desired.cluster.hosts.flatMap(host => {
+  const { dryRun } = options;
+  const locked = requestedHosts(options).flatMap(host => {
     const answer = hosts[host.address];
-    if (answer?.known !== true || answer.value.lock === null) return [];
-    return (request.hosts?.has(host.address) ?? true) ? [{ host, owner: answer.value.lock }] : [];
+    return answer?.known !== true || answer.value.lock === null ? [] : [{ host, owner: answer.value.lock }];
   });
   const answers = await Promise.all(locked.map(async one => ({ ...one, ...(await ask(machines, one.host, dryRun)) })));
   const notes = locked.length === 0 ? ['No machine is locked.'] : [];

@@ -1,0 +1,46 @@
+import type { Problem } from '../error.ts';
+import type { RunOutcome, StepReport } from '../report/run-report.ts';
+
+/** The steps of a run that plans for itself, and does not compare the cluster with cluster.yaml. */
+export class OwnSteps {
+  #all: readonly StepReport[] = [];
+
+  get all(): readonly StepReport[] {
+    return this.#all;
+  }
+
+  get hasBegun(): boolean {
+    return this.#all.some(({ started }) => started !== null);
+  }
+
+  plan(steps: readonly Pick<StepReport, 'title' | 'reason'>[]): void {
+    const planned = { outcome: 'planned', started: null, ended: null } as const;
+    this.#all = steps.map(({ title, reason }) => ({ title, host: null, service: null, reason, ...planned }));
+  }
+
+  /**
+   * Does the next planned step, and notes when and how it ends.
+   * @param work returns its result in a clause, which replaces the reason of the step; null keeps that
+   */
+  async next(work: () => Promise<string | null>): Promise<void> {
+    const at = this.#all.findIndex(({ outcome }) => outcome === 'planned');
+    const tell = (news: Partial<StepReport>) => {
+      this.#all = this.#all.map((step, index) => (index === at ? { ...step, ...news } : step));
+    };
+    tell({ outcome: 'running', started: new Date().toISOString() });
+    try {
+      const reason = await work();
+      tell({ outcome: 'done', ended: new Date().toISOString(), ...(reason !== null && { reason }) });
+    } catch (error) {
+      tell({ outcome: 'failed', ended: new Date().toISOString() });
+      throw error;
+    }
+  }
+
+  /** @param idle if there was no step */
+  outcome(problems: readonly Problem[], idle: RunOutcome): RunOutcome {
+    if (problems.length > 0) return this.hasBegun ? 'failed' : 'refused';
+    if (this.#all.length === 0) return idle;
+    return this.hasBegun ? 'changed' : 'differs';
+  }
+}
