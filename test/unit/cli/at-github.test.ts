@@ -5,7 +5,8 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { checkGitHub, gitHubSteps, repositoryOf } from '#deploy/cli/at-github.ts';
+import { checkGitHub, gitHubSteps } from '#deploy/cli/at-github.ts';
+import { repositoryOf } from '#deploy/github/server.ts';
 
 /** What the repository acme/infra has, by path; what is not here is not there. */
 const complete: Readonly<Record<string, object>> = {

@@ -1,6 +1,8 @@
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { type ClusterPlace, findClusters, placeOf } from '#compiler/command/find-clusters.ts';
+import { listedIn } from '../listed-in.ts';
+import { KNOWN_HOSTS } from '../repository/known-hosts-file.ts';
 import { clusterNamed, repositoryClusters } from '../repository/repository-clusters.ts';
 import type { RunInput } from '../run/start.ts';
 import type { Verb } from '../verbs.ts';
@@ -32,12 +34,9 @@ export const allClusters = (): readonly ClusterPlace[] =>
 export const orChosen = (all: readonly ClusterPlace[]): readonly Files[] =>
   all.length === 0 ? [chosenCluster()] : all;
 
-export const knownHosts = (): string => input('known-hosts') || '.github/known_hosts';
+export const knownHosts = (): string => input('known-hosts') || KNOWN_HOSTS;
 
-export const hosts = (): string[] =>
-  input('hosts')
-    .split(/[\s,]+/)
-    .filter(host => host !== '');
+export const hosts = (): string[] => listedIn(input('hosts'));
 
 export function runInput(mode: Verb): RunInput {
   const privateKey = secret('ssh-key');

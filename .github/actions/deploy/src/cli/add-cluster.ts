@@ -8,9 +8,10 @@ import { DeployError } from '../error.ts';
 import { clusterYaml } from '../install/own-files.ts';
 import { SCHEMA } from '../install/program-files.ts';
 import { writeWhole } from '../install/repository-disk.ts';
+import { KNOWN_HOSTS } from '../repository/known-hosts-file.ts';
 import { checkDistinct, checkFolderName, repositoryClusters } from '../repository/repository-clusters.ts';
 import { addHostKeys } from './add-host-keys.ts';
-import { askYesNo, canAsk } from './ask.ts';
+import { mayWrite } from './ask.ts';
 import type { InitOptions } from './init.ts';
 import { newCluster } from './new-cluster.ts';
 import { colourOfTerminal } from './terminal-options.ts';
@@ -32,9 +33,9 @@ export async function addCluster(folder: string, name: string, options: InitOpti
   checkCompiles(place.file, text);
   process.stdout.write(`${place.file}:\n\n${text.replace(/^(?=.)/gm, '  ')}\n`);
   if (options.dryRun === true) return 0;
-  if (options.yes !== true && canAsk() && !(await askYesNo('Write this file?'))) return 1;
+  if (!(await mayWrite(options, 'Write this file?'))) return 1;
   writeWhole(place.file, text);
-  if (hostKeys.length > 0) await addHostKeys(join(top, '.github/known_hosts'), hostKeys);
+  if (hostKeys.length > 0) await addHostKeys(join(top, KNOWN_HOSTS), hostKeys);
   process.stdout.write(`Next:
   npm run deploy -- --cluster-name ${name}   # prepares the machines, shows the plan, and asks before each
 `);

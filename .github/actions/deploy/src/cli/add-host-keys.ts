@@ -1,11 +1,30 @@
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { DeployError } from '../error.ts';
-import { type HostKey, hostName, keysOf, knownHostsLine, knownHostsText, parseKnownHosts } from '../ssh/known-hosts.ts';
+import {
+  type HostKey,
+  hostName,
+  type KnownHosts,
+  keysOf,
+  knownHostsLine,
+  knownHostsText,
+  parseKnownHosts,
+} from '../ssh/known-hosts.ts';
 
 export interface SeenKey {
   readonly host: string;
   readonly port: number;
   readonly key: HostKey;
+}
+
+/** `other`: the key is revoked, or the machine is known with another one of its type. */
+export type KnownAs = 'same' | 'other' | 'none';
+
+export function knownAs(known: KnownHosts, { host, port, key }: SeenKey): KnownAs {
+  const { keys, revoked } = keysOf(known, host, port);
+  const holds = (all: readonly HostKey[]) => all.some(one => one.blob.equals(key.blob));
+  if (holds(revoked)) return 'other';
+  if (holds(keys)) return 'same';
+  return keys.some(({ type }) => type === key.type) ? 'other' : 'none';
 }
 
 /** The file with these keys behind its last line, whatever that and its line ends are. @throws DeployError E_NOT_WRITTEN */
@@ -15,11 +34,7 @@ export function withHostKeys(read: string, seen: readonly SeenKey[], file: strin
   const whole = text === '' || /[\r\n]$/.test(text) ? text : text + end;
   const next = whole + seen.map(({ host, port, key }) => knownHostsLine(host, port, key) + end).join('');
   const known = parseKnownHosts(next);
-  const lost = seen.filter(({ host, port, key }) => {
-    const { keys, revoked } = keysOf(known, host, port);
-    const holds = (all: readonly HostKey[]) => all.some(one => one.blob.equals(key.blob));
-    return !holds(keys) || holds(revoked);
-  });
+  const lost = seen.filter(one => knownAs(known, one) !== 'same');
   if (lost.length === 0) return next;
   const names = lost.map(({ host, port }) => hostName(host, port)).join(', ');
   throw new DeployError({

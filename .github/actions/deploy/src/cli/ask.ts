@@ -50,6 +50,13 @@ export async function askYesNo(question: string, enter: 'yes' | 'no' = 'no'): Pr
   }
 }
 
+/** Asks before files are written, unless `--yes` has agreed. A script is not asked, and goes on. */
+export const mayWrite = async (
+  { yes }: { readonly yes?: boolean },
+  question: string,
+  enter?: 'yes' | 'no',
+): Promise<boolean> => yes === true || !canAsk() || askYesNo(question, enter);
+
 interface Way {
   readonly option: string;
   readonly output: NodeJS.WritableStream;

@@ -2,12 +2,7 @@ import type { Checked } from '../diagnose/checks.ts';
 import { DeployError } from '../error.ts';
 import { type Env, type GitHub, GitHubError, gitHub } from '../github/client.ts';
 import { apiAt, isGitHub, nearestServer, tokenCommand, tokenFor } from '../github/server.ts';
-
-const HOST = 'GitHub';
-
-/** The repository of a clone's origin, `owner/name`; null where there is none. */
-export const repositoryOf = (origin: string): string | null =>
-  /[/:]([^/:]+\/[^/]+?)(?:\.git)?\/?$/.exec(origin.trim())?.[1] ?? null;
+import { GITHUB } from '../report/checks-text.ts';
 
 /** The repository and its settings that the workflows of a cluster use at GitHub. */
 export interface Used {
@@ -24,7 +19,7 @@ export interface Used {
 /** Checks the settings on GitHub that the workflows need and cannot make: two environments, secrets and a variable. */
 export async function checkGitHub({ repository, host, environment, password }: Used, env: Env): Promise<Checked[]> {
   const unknown = (seen: string, mend: string): Checked[] => [
-    { host: HOST, check: 'environments, secrets and the runner', level: 'unknown', seen, mend },
+    { host: GITHUB, check: 'environments, secrets and the runner', level: 'unknown', seen, mend },
   ];
   const server = host ?? nearestServer(env);
   const token = tokenFor(server, env);
@@ -88,7 +83,7 @@ const customRules = (environment: string): Check => ({
 });
 
 const NO_ISSUES: Checked = {
-  host: HOST,
+  host: GITHUB,
   check: 'Issues',
   level: 'warn',
   seen: 'are switched off: drift fails its job, and no issue says what differs',
@@ -151,12 +146,12 @@ function checks(environment: string, password: boolean, settings: Settings | nul
 async function looked(github: GitHub, { check, path, lacks, mend, ok }: Check): Promise<Checked> {
   try {
     const missing = lacks(await found<Answer>(github, path));
-    if (missing === null) return { host: HOST, check, level: 'ok', seen: ok, mend: '' };
-    return { host: HOST, check, level: 'fail', seen: missing, mend };
+    if (missing === null) return { host: GITHUB, check, level: 'ok', seen: ok, mend: '' };
+    return { host: GITHUB, check, level: 'fail', seen: missing, mend };
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
     const how = 'Give a token that may read environments, secrets and variables of this repository.';
-    return { host: HOST, check, level: 'unknown', seen: error.problem.message, mend: how };
+    return { host: GITHUB, check, level: 'unknown', seen: error.problem.message, mend: how };
   }
 }
 

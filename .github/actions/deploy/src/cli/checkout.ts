@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { $ } from 'zx/core';
 import { patchAdvice } from '#compiler/releases/advice.ts';
@@ -9,9 +8,9 @@ import { DeployError } from '../error.ts';
 import { HERE } from '../report/checks-text.ts';
 import { readDesired } from '../repository/desired.ts';
 import { checkFreshness } from '../repository/freshness.ts';
+import { readKnownHosts } from '../repository/known-hosts-file.ts';
 import { secretValue } from '../repository/secret-value.ts';
 import { nameOfKeys } from '../ssh/credentials.ts';
-import { parseKnownHosts } from '../ssh/known-hosts.ts';
 import { ROOT } from '../world/place.ts';
 import { ownKeys } from './own-keys.ts';
 import type { TerminalOptions } from './terminal-options.ts';
@@ -61,7 +60,7 @@ export async function checkout(options: TerminalOptions): Promise<Checked[]> {
       ),
     );
   }
-  const pins = parseKnownHosts(await readFile(options.knownHosts, 'utf8').catch(() => ''));
+  const pins = await readKnownHosts(options.knownHosts);
   const missing = untrusted(cluster, pins);
   found.push(
     here(

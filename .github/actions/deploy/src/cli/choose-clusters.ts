@@ -1,8 +1,9 @@
 /** Decides which clusters of the repository a command is about, before the command reads its options. */
 import { relative, resolve } from 'node:path';
-import type { Command } from 'commander';
+import type { Command, Option } from 'commander';
 import { type ClusterPlace, placeOf, standsIn } from '#compiler/command/find-clusters.ts';
 import { DeployError } from '../error.ts';
+import { KNOWN_HOSTS } from '../repository/known-hosts-file.ts';
 import { checkFolderName, clusterNamed, namesOf, repositoryClusters } from '../repository/repository-clusters.ts';
 import { VERB_NAMES, VERBS } from '../verbs.ts';
 
@@ -15,8 +16,6 @@ const VISITS_ALL: ReadonlySet<string> = new Set([
 /** Options that make sense for a single cluster only: the JSON of several would not be JSON, and no log ends. */
 const FOR_ONE: ReadonlySet<string> = new Set(['json', 'hosts', 'service', 'follow']);
 
-const KNOWN_HOSTS = '.github/known_hosts';
-
 /** The default of an option that names files of the cluster → the same files of another cluster. */
 type Files = ReadonlyMap<unknown, string>;
 
@@ -24,12 +23,13 @@ const filesOf = (top: string, { file, generated }: ClusterPlace): Files =>
   new Map([
     ['cluster.yaml', file],
     ['generated', generated],
-    // All clusters share one file of host keys.
     [KNOWN_HOSTS, relative('.', resolve(top, KNOWN_HOSTS))],
   ]);
 
-const namesCluster = (command: Command): boolean =>
-  command.options.some(({ defaultValue }) => defaultValue === 'cluster.yaml' || defaultValue === 'generated');
+const namesFiles = ({ defaultValue }: Option): boolean =>
+  defaultValue === 'cluster.yaml' || defaultValue === 'generated';
+
+const namesCluster = (command: Command): boolean => command.options.some(namesFiles);
 
 /** Adds `--cluster-name` to each command that is about a cluster. */
 export function acceptClusterName(program: Command): void {
@@ -77,7 +77,7 @@ function chosen(command: Command): Files[] {
   if (!namesCluster(command)) return [];
   const name: string | undefined = command.opts()['clusterName'];
   const typed = command.options.filter(option => command.getOptionValueSource(option.attributeName()) === 'cli');
-  const files = typed.some(({ defaultValue }) => defaultValue === 'cluster.yaml' || defaultValue === 'generated');
+  const files = typed.some(namesFiles);
   const isElsewhere =
     typed.some(option => option.attributeName() === 'address') ||
     (command.name() === 'look' && command.args.length > 0);

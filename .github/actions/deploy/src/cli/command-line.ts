@@ -6,8 +6,10 @@ import { importCommand, importFiles } from '#compiler/command/import-command.ts'
 import { commandLine } from '#compiler/command/npm-flags.ts';
 import { DeployError } from '../error.ts';
 import { ownRelease } from '../install/own-program.ts';
+import { listedIn } from '../listed-in.ts';
 import { diskProblem } from '../report/disk-problem.ts';
 import { problemText } from '../report/problem-text.ts';
+import { KNOWN_HOSTS } from '../repository/known-hosts-file.ts';
 import { VERB_NAMES, VERBS, type Verb } from '../verbs.ts';
 import { VERSION } from '../version.ts';
 import { addCluster } from './add-cluster.ts';
@@ -29,6 +31,22 @@ import { type SqlOptions, sql } from './sql.ts';
 import type { TerminalOptions } from './terminal-options.ts';
 import { type TrustOptions, trust } from './trust.ts';
 import { type UpdateOptions, update } from './update.ts';
+
+// Options that several commands have.
+const GENERATED = ['--generated <folder>', 'the compiled folder', 'generated'] as const;
+const CLUSTER = ['--cluster <file>', 'the cluster file', 'cluster.yaml'] as const;
+const HOST_KEYS = ['--known-hosts <file>', "the machines' host keys", KNOWN_HOSTS] as const;
+const IDENTITY = [
+  '--identity <file>',
+  'private key, or the public half of one in ssh-agent; default: the text in SSH_PRIVATE_KEY, else the keys in ssh-agent and ~/.ssh',
+] as const;
+const HOSTS = ['--hosts <addresses>', 'only these hosts, separated by commas', chosen] as const;
+const JSON_REPORT = ['--json', 'the whole report as JSON'] as const;
+const DRY_RUN = ['--dry-run', 'show what would be done and change nothing'] as const;
+const YES = ['--yes', 'do not ask first; a script is never asked'] as const;
+const REASON = ['--reason <text>', 'why; kept in the record of the run'] as const;
+const timeouts = (example: string) =>
+  ['--timeouts <limits>', `in seconds, instead of those of cluster.yaml: ${example}`] as const;
 
 const program = new Command('starrocks-ha')
   .description('Compiles, deploys and looks after a StarRocks cluster that one cluster.yaml describes.')
@@ -67,12 +85,9 @@ program
     finish(options.cluster === undefined ? init(folder, options) : addCluster(folder, options.cluster, options)),
   );
 
-const IDENTITY =
-  'private key, or the public half of one in ssh-agent; default: the text in SSH_PRIVATE_KEY, else the keys in ssh-agent and ~/.ssh';
-
 /** `--hosts "$HOST"` with an empty variable must not mean all of them. */
 function chosen(value: string): string {
-  if (/[^\s,]/.test(value)) return value;
+  if (listedIn(value).length > 0) return value;
   throw new InvalidArgumentError(
     'The value is empty. Check for a variable that is not set, or leave the option out to choose all.',
   );
@@ -90,8 +105,8 @@ function lookOptions(command: Command): Command {
     .option('--no-ssh', 'ask only StarRocks, and not the machines')
     .option('--ssh-user <name>', 'SSH user of the machines', 'root')
     .option('--ssh-port <number>', 'SSH port of the machines', portNumber, 22)
-    .option('--known-hosts <file>', 'host keys, besides those in ~/.ssh/known_hosts', '.github/known_hosts')
-    .option('--identity <file>', IDENTITY);
+    .option('--known-hosts <file>', 'host keys, besides those in ~/.ssh/known_hosts', KNOWN_HOSTS)
+    .option(...IDENTITY);
 }
 
 const ANY_CLUSTER = 'a cluster without cluster.yaml, by one of its FEs: ADDRESS, or ADDRESS:QUERY_PORT';
@@ -99,15 +114,15 @@ const STARROCKS_USER = 'StarRocks user; the password is in the environment, or y
 
 const clusterOptions = (command: Command): Command =>
   command
-    .option('--generated <folder>', 'the compiled folder', 'generated')
+    .option(...GENERATED)
     .option('--cluster <file>', 'the cluster file that the folder must be fresh for', 'cluster.yaml')
-    .option('--known-hosts <file>', "the machines' host keys", '.github/known_hosts')
-    .option('--identity <file>', IDENTITY);
+    .option(...HOST_KEYS)
+    .option(...IDENTITY);
 
 const machineOptions = (command: Command): Command =>
   clusterOptions(command)
-    .option('--hosts <addresses>', 'only these hosts, separated by commas', chosen)
-    .option('--json', 'the whole report as JSON')
+    .option(...HOSTS)
+    .option(...JSON_REPORT)
     .option('--details', 'every step, machine and row, and not only one screen; a file or a pipe always gets them')
     .option('--wide', 'the same, with every column of SHOW FRONTENDS and SHOW BACKENDS');
 
@@ -118,16 +133,16 @@ function machineCommand(verb: Verb): Command {
   if (looks) command.addOption(new Option('--dry-run', 'changes nothing as it is').hideHelp());
   else {
     command
-      .option('--dry-run', 'show what would be done and change nothing')
-      .option('--yes', 'do not ask first; a script is never asked')
+      .option(...DRY_RUN)
+      .option(...YES)
       .option('--check-writes', 'write a row a second while nodes restart, and check at the end that none is lost')
-      .option('--timeouts <limits>', 'in seconds, instead of those of cluster.yaml: lock=60,fe_ready=900')
+      .option(...timeouts('lock=60,fe_ready=900'))
       .option(
         '--service <name>',
         'only this service: starrocks-fe, starrocks-be, starrocks-be-1, starrocks-cn …',
         chosen,
       )
-      .option('--reason <text>', 'why; kept in the record of the run');
+      .option(...REASON);
   }
   return command.action((options: TerminalOptions) =>
     finish(runInTerminal(verb, looks ? { ...options, dryRun: false } : options)),
@@ -153,9 +168,9 @@ clusterOptions(program.command('backup').description(VERBS.backup.does))
   )
   .option('--prove', 'bring a part of the newest one back, compare it with the original, and delete it again')
   .option('--dry-run', 'show what would be copied and change nothing')
-  .option('--timeouts <limits>', 'in seconds, instead of those of cluster.yaml: lock=3600')
+  .option(...timeouts('lock=3600'))
   .option('--details', 'everything, and not only one screen; a file or a pipe always gets it')
-  .option('--json', 'the whole report as JSON')
+  .option(...JSON_REPORT)
   .action((options: BackupOptions) => finish(backup(options)));
 
 clusterOptions(program.command('restore').description(VERBS.restore.does))
@@ -168,10 +183,10 @@ clusterOptions(program.command('restore').description(VERBS.restore.does))
     new Option('--metadata', 'bring the metadata of the FEs onto a machine, beside what is there').conflicts('swap'),
   )
   .option('--dry-run', 'show what would come back and change nothing')
-  .option('--yes', 'do not ask first; a script is never asked')
-  .option('--timeouts <limits>', 'in seconds, instead of those of cluster.yaml: lock=3600')
+  .option(...YES)
+  .option(...timeouts('lock=3600'))
   .option('--details', 'everything, and not only one screen; a file or a pipe always gets it')
-  .option('--json', 'the whole report as JSON')
+  .option(...JSON_REPORT)
   .action((what: string | undefined, options: BackupOptions) => finish(restoreWhat(what, options)));
 
 clusterOptions(program.command('password').description(VERBS.password.does))
@@ -180,11 +195,11 @@ clusterOptions(program.command('password').description(VERBS.password.does))
     'environment variable with the new password; default: that of the old one with _NEW behind it',
     chosen,
   )
-  .option('--dry-run', 'show what would be done and change nothing')
-  .option('--yes', 'do not ask first; a script is never asked')
-  .option('--timeouts <limits>', 'in seconds, instead of those of cluster.yaml: lock=60')
-  .option('--reason <text>', 'why; kept in the record of the run')
-  .option('--json', 'the whole report as JSON')
+  .option(...DRY_RUN)
+  .option(...YES)
+  .option(...timeouts('lock=60'))
+  .option(...REASON)
+  .option(...JSON_REPORT)
   .action((options: TerminalOptions) => finish(runInTerminal('password', options)));
 
 machineOptions(program.command('logs').description(VERBS.logs.does))
@@ -205,8 +220,8 @@ machineOptions(
 program
   .command('destroy')
   .description('print the commands that delete a cluster, without running them')
-  .option('--generated <folder>', 'the compiled folder', 'generated')
-  .option('--hosts <addresses>', 'only these hosts, separated by commas', chosen)
+  .option(...GENERATED)
+  .option(...HOSTS)
   .action((options: { generated: string; hosts?: string }) => finish(destroy(options)));
 
 machineOptions(
@@ -238,9 +253,9 @@ program
   .description('a prompt on the leader, or statements from the command line or standard input')
   .argument('[statement...]', 'statements, separated by semicolons')
   .option('--json', 'rows as JSON: an array for each statement; otherwise tabs separate the values')
-  .option('--generated <folder>', 'the compiled folder', 'generated')
-  .option('--known-hosts <file>', "the machines' host keys", '.github/known_hosts')
-  .option('--identity <file>', IDENTITY)
+  .option(...GENERATED)
+  .option(...HOST_KEYS)
+  .option(...IDENTITY)
   .option('--address <address>', `${ANY_CLUSTER}; without SSH`)
   .option('--user <name>', STARROCKS_USER)
   .action((words: string[], options: SqlOptions) => finish(sql(words, options)));
@@ -250,11 +265,11 @@ program
   .description('run a command on machines at once, with their names before the lines')
   .argument('<command...>', 'a text for the remote shell in quotes, or a program and its arguments')
   .passThroughOptions()
-  .option('--hosts <addresses>', 'only these hosts, separated by commas', chosen)
+  .option(...HOSTS)
   .option('--service <name>', 'in the container of this service: starrocks-fe, starrocks-be …', chosen)
-  .option('--generated <folder>', 'the compiled folder', 'generated')
-  .option('--known-hosts <file>', "the machines' host keys", '.github/known_hosts')
-  .option('--identity <file>', IDENTITY)
+  .option(...GENERATED)
+  .option(...HOST_KEYS)
+  .option(...IDENTITY)
   .option('--address <address>', ANY_CLUSTER)
   .option('--user <name>', `${STARROCKS_USER}; with --address`)
   .option('--ssh-user <name>', 'SSH user of the machines; with --address', 'root')
@@ -264,8 +279,8 @@ program
 program
   .command('trust')
   .description("learn the machines' host keys, after a look at their fingerprints")
-  .option('--generated <folder>', 'the compiled folder', 'generated')
-  .option('--known-hosts <file>', 'where they are written', '.github/known_hosts')
+  .option(...GENERATED)
+  .option('--known-hosts <file>', 'where they are written', KNOWN_HOSTS)
   .option('--identity <file>', 'private key for bastions; default: as for every other command')
   .option('--yes', 'do not ask, because you have compared the fingerprints')
   .action((options: TrustOptions) => finish(trust(options)));
@@ -273,19 +288,19 @@ program
 program
   .command('ports')
   .description('find ports that are free on machines not deployed yet, and write them into the cluster file')
-  .option('--generated <folder>', 'the compiled folder', 'generated')
-  .option('--cluster <file>', 'the cluster file', 'cluster.yaml')
-  .option('--known-hosts <file>', "the machines' host keys", '.github/known_hosts')
-  .option('--identity <file>', IDENTITY)
+  .option(...GENERATED)
+  .option(...CLUSTER)
+  .option(...HOST_KEYS)
+  .option(...IDENTITY)
   .action((options: PortsOptions) => finish(ports(options)));
 
 program
   .command('review')
   .description('what a deploy of generated/ would do, compared with a commit; looks at no machine')
   .option('--base <commit>', 'the commit whose generated/ the machines are taken to run', 'HEAD')
-  .option('--generated <folder>', 'the compiled folder', 'generated')
-  .option('--cluster <file>', 'the cluster file', 'cluster.yaml')
-  .option('--known-hosts <file>', "the machines' host keys", '.github/known_hosts')
+  .option(...GENERATED)
+  .option(...CLUSTER)
+  .option(...HOST_KEYS)
   .action((options: ReviewOptions) => finish(reviewInTerminal(options)));
 
 program

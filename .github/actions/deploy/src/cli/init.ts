@@ -11,12 +11,14 @@ import { ORIGIN, originText, PROGRAM } from '../install/program-files.ts';
 import type { Files } from '../install/release.ts';
 import { readIfThere, writeWhole } from '../install/repository-disk.ts';
 import { NO_ORIGIN } from '../install/repository-update.ts';
+import { KNOWN_HOSTS } from '../repository/known-hosts-file.ts';
 import { visible } from '../safe-text/visible.ts';
 import { quote } from '../ssh/quote.ts';
 import { plural } from '../world/plural.ts';
 import { addHostKeys } from './add-host-keys.ts';
-import { askYesNo, canAsk } from './ask.ts';
+import { mayWrite } from './ask.ts';
 import { type NewClusterOptions, newCluster } from './new-cluster.ts';
+import { print } from './say.ts';
 import { colourOfTerminal } from './terminal-options.ts';
 
 export interface InitOptions extends NewClusterOptions {
@@ -27,9 +29,6 @@ export interface InitOptions extends NewClusterOptions {
 }
 
 const CLUSTER = 'cluster.yaml';
-const KNOWN_HOSTS = '.github/known_hosts';
-
-const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
 /** Writes a repository for one cluster. Keeps a cluster.yaml that is there, and writes over no other file. */
 export async function init(folder: string, options: InitOptions): Promise<number> {
@@ -64,8 +63,7 @@ export async function init(folder: string, options: InitOptions): Promise<number
   if (own === null) print(`\n${text.slice(text.indexOf('\ncluster:') + 1)}`);
   const what = `${CLUSTER}, which is yours, the workflows, and this program with its manuals (${size(bytes)})`;
   print(`${visible(resolve(folder))} gets ${plural(missing.length, 'file')}: ${what}.`);
-  const write = options.yes === true || !canAsk() || (await askYesNo('Write them?', isEmpty ? 'yes' : 'no'));
-  if (!write) return 1;
+  if (!(await mayWrite(options, 'Write them?', isEmpty ? 'yes' : 'no'))) return 1;
   for (const [path, wanted] of missing) writeWhole(join(folder, path), wanted);
   const { hostKeys = [] } = described ?? {};
   if (hostKeys.length > 0) await addHostKeys(join(folder, KNOWN_HOSTS), hostKeys);

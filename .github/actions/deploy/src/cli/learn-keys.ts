@@ -1,7 +1,7 @@
 import { DeployError } from '../error.ts';
 import { problemText } from '../report/problem-text.ts';
-import { fingerprint, type HostKey, hostName, type KnownHosts, keysOf } from '../ssh/known-hosts.ts';
-import type { SeenKey } from './add-host-keys.ts';
+import { fingerprint, type HostKey, hostName } from '../ssh/known-hosts.ts';
+import { type KnownAs, knownAs, type SeenKey } from './add-host-keys.ts';
 import { ask, canAsk } from './ask.ts';
 import { ownKnownHosts } from './own-known-hosts.ts';
 
@@ -40,21 +40,11 @@ export async function learnKeys<P extends Place>(
   return { keys, said, isComplete: keys.length === shown.length };
 }
 
-type Known = 'same' | 'other' | 'none';
-
-const WORDS: Record<Known, string> = {
+const WORDS: Record<KnownAs, string> = {
   same: '  known to you',
   other: '  NOT the key in your ~/.ssh/known_hosts',
   none: '',
 };
-
-function knownAs(own: KnownHosts, { host, port, key }: SeenKey): Known {
-  const { keys, revoked } = keysOf(own, host, port);
-  const holds = (all: readonly HostKey[]) => all.some(one => one.blob.equals(key.blob));
-  if (holds(revoked)) return 'other';
-  if (holds(keys)) return 'same';
-  return keys.some(({ type }) => type === key.type) ? 'other' : 'none';
-}
 
 async function confirmed(keys: readonly SeenKey[]): Promise<Learnt['said']> {
   process.stdout.write(`To see the fingerprints on a machine itself, run there: ${onMachine(keys)}\n`);

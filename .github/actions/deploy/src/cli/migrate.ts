@@ -17,7 +17,8 @@ import { type Copied, template } from '../install/template.ts';
 import { workflowPatch } from '../install/update-plan.ts';
 import { visible } from '../safe-text/visible.ts';
 import { plural } from '../world/plural.ts';
-import { askYesNo, canAsk } from './ask.ts';
+import { mayWrite } from './ask.ts';
+import { print } from './say.ts';
 import { colourOfTerminal } from './terminal-options.ts';
 
 export interface MigrateOptions {
@@ -25,7 +26,6 @@ export interface MigrateOptions {
   readonly yes?: boolean;
 }
 
-const print = (text: string): void => void process.stdout.write(`${text}\n`);
 const quiet = $({ quiet: true, nothrow: true });
 const textOf = (path: string): string | null => readIfThere(path)?.toString() ?? null;
 const lines = (text: string): string[] => text.split('\0').filter(line => line !== '');
@@ -34,7 +34,7 @@ const lines = (text: string): string[] => text.split('\0').filter(line => line !
  * Makes a repository that was made from the template as small as one that `init` writes, and keeps all that its owner
  * added or changed. It commits nothing, so that `git diff` shows the result and `git restore` takes it back.
  */
-export async function migrate({ dryRun, yes }: MigrateOptions): Promise<number> {
+export async function migrate(options: MigrateOptions): Promise<number> {
   const release = ownRelease();
   await checkRepository();
   const wanted = new Map([...ownFiles(checkClusters()), ...vsCodeFiles(), ...Object.entries(release.workflows)]);
@@ -47,8 +47,8 @@ export async function migrate({ dryRun, yes }: MigrateOptions): Promise<number> 
     deleted: await deletedOf([...wanted.keys()].filter(path => !there.has(path))),
   });
   print(overview(plan, there));
-  if (dryRun === true) return 2;
-  if (yes !== true && canAsk() && !(await askYesNo('Do this?'))) return 1;
+  if (options.dryRun === true) return 2;
+  if (!(await mayWrite(options, 'Do this?'))) return 1;
   await apply(plan);
   print(`\n${(await compileWith(PROGRAM, '.')).trimEnd()}\n`);
   const { said, refused } = await reviewWith(PROGRAM);

@@ -5,6 +5,7 @@ import { shortIpv6 } from '#compiler/contract/address.ts';
 import { RECOMMENDED } from '#compiler/releases/release-table.ts';
 import { DeployError } from '../error.ts';
 import type { NewCluster } from '../install/own-files.ts';
+import { listedIn } from '../listed-in.ts';
 import type { NewMachine } from '../machine/new-machine.ts';
 import { fetchHostKey } from '../ssh/fetch-host-key.ts';
 import { plural } from '../world/plural.ts';
@@ -12,6 +13,7 @@ import type { SeenKey } from './add-host-keys.ts';
 import { ask, canAsk } from './ask.ts';
 import { type FirstLook, firstLook, LOOK_SECONDS, ownSsh } from './first-look.ts';
 import { learnKeys } from './learn-keys.ts';
+import { say } from './say.ts';
 
 export interface NewClusterOptions {
   readonly name?: string;
@@ -30,8 +32,6 @@ export interface Described {
 }
 
 const DATA = '/opt/starrocks-ha';
-
-const say = (text: string): void => void process.stderr.write(`${text}\n`);
 
 /**
  * Asks for what the options do not say, and proposes answers that the machines themselves give. A script is not asked, and
@@ -80,13 +80,11 @@ async function proposed(question: string, option: string, proposal: string): Pro
   return (await ask(`${question} [${proposal}]: `, option)) || proposal;
 }
 
-const listed = (text: string): string[] => text.split(/[\s,]+/).filter(one => one !== '');
-
 /** A person may type names, and is asked again for what is no address. */
 async function addresses(given: string | undefined): Promise<string[]> {
-  if (given !== undefined) return listed(given).map(one => shortIpv6(one) ?? one);
+  if (given !== undefined) return listedIn(given).map(one => shortIpv6(one) ?? one);
   for (;;) {
-    const typed = listed(await needed('Addresses of its machines, the founding one first: ', '--hosts'));
+    const typed = listedIn(await needed('Addresses of its machines, the founding one first: ', '--hosts'));
     const found = await Promise.all(typed.map(addressOf));
     const unknown = typed.filter((_, at) => found[at] === null);
     if (unknown.length === 0) return found.flatMap(address => address ?? []);

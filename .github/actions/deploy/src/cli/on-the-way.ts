@@ -1,5 +1,4 @@
 import { existsSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { $ } from 'zx/core';
 import { compileNow } from '#compiler/command/compile-command.ts';
@@ -11,16 +10,15 @@ import { ownFiles } from '../install/own-files.ts';
 import type { RunReport } from '../report/run-report.ts';
 import { readDesired } from '../repository/desired.ts';
 import { checkFreshness } from '../repository/freshness.ts';
+import { readKnownHosts } from '../repository/known-hosts-file.ts';
 import { Examiner } from '../run/examine.ts';
 import { prepareWithoutSql } from '../run/start.ts';
 import { visible } from '../safe-text/visible.ts';
-import { parseKnownHosts } from '../ssh/known-hosts.ts';
 import { askYesNo } from './ask.ts';
 import { prepareMachines } from './prepare-machines.ts';
+import { say } from './say.ts';
 import { inputOf, type TerminalOptions } from './terminal-options.ts';
 import { trust } from './trust.ts';
-
-const say = (text: string): void => void process.stderr.write(`${text}\n`);
 
 /** Compiles cluster.yaml and learns host keys where a deploy would be refused without that. A person may say no. */
 export async function prepareCheckout(options: TerminalOptions): Promise<void> {
@@ -28,7 +26,7 @@ export async function prepareCheckout(options: TerminalOptions): Promise<void> {
   if (await wantsCompile(cluster, generated)) compileNow({ cluster, out: generated });
   const desired = await orNull(readDesired(generated));
   if (desired === null) return;
-  const known = parseKnownHosts(await readFile(knownHosts, 'utf8').catch(() => ''));
+  const known = await readKnownHosts(knownHosts);
   if (untrusted(desired.cluster, known).length > 0) await trust(options);
 }
 

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { readKnownHosts } from '../repository/known-hosts-file.ts';
 import { type KnownHosts, parseKnownHosts } from '../ssh/known-hosts.ts';
 
 /**
@@ -9,9 +10,8 @@ import { type KnownHosts, parseKnownHosts } from '../ssh/known-hosts.ts';
  * @throws DeployError E_KNOWN_HOSTS with the line
  */
 export async function ownKnownHosts(file: string): Promise<KnownHosts> {
-  const read = (path: string): Promise<string> => readFile(path, 'utf8').catch(() => '');
-  const own = await read(join(homedir(), '.ssh', 'known_hosts'));
-  return [...parseKnownHosts(await read(file)), ...own.split('\n').flatMap(usable)];
+  const own = await readFile(join(homedir(), '.ssh', 'known_hosts'), 'utf8').catch(() => '');
+  return [...(await readKnownHosts(file)), ...own.split('\n').flatMap(usable)];
 }
 
 /** OpenSSH leaves out lines that it cannot read, and knows certificate authorities, which vouch for no single key. */

@@ -1,15 +1,12 @@
-import { readFile } from 'node:fs/promises';
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../error.ts';
 import { problemText } from '../report/problem-text.ts';
 import { readDesired } from '../repository/desired.ts';
 import { checkFreshness } from '../repository/freshness.ts';
-import { type Connection, connect } from '../ssh/connect.ts';
-import { counting } from '../ssh/counters.ts';
-import { parseKnownHosts } from '../ssh/known-hosts.ts';
 import { plural } from '../world/plural.ts';
 import { freePorts } from './free-ports.ts';
 import { type Deployed, type Occupied, occupied } from './occupied.ts';
-import { ownKeys } from './own-keys.ts';
+import { ownReach } from './site.ts';
 import { writePorts } from './write-ports.ts';
 
 export interface PortsOptions {
@@ -26,37 +23,18 @@ export interface PortsOptions {
 export async function ports(options: PortsOptions): Promise<number> {
   const { cluster } = await readDesired(options.generated);
   await checkFreshness(options.cluster, options.generated);
-  const credentials = await ownKeys(options.identity);
-  const knownHosts = parseKnownHosts(await readFile(options.knownHosts, 'utf8').catch(() => ''));
-  const bastions = new Map<string, Promise<Connection>>();
-  const asked = await Promise.all(
-    cluster.hosts
-      .filter(host => !host.maintenance)
-      .map(async (host): Promise<Occupied | Deployed> => {
-        try {
-          const connection = await connect(
-            { ...host.ssh, address: host.address },
-            {
-              credentials,
-              knownHosts,
-              counters: counting(),
-              signal: new AbortController().signal,
-              bastions,
-              limitSeconds: cluster.timeouts.ssh,
-            },
-          );
-          try {
-            return await occupied(host, cluster, connection);
-          } finally {
-            connection.close();
-          }
-        } catch (error) {
-          if (error instanceof DeployError) return { problems: [error.problem] };
-          throw error;
-        }
-      }),
+  const reach = await ownReach(options, cluster.timeouts.ssh);
+  const ask = async (host: CompiledHost): Promise<Occupied | Deployed> => {
+    try {
+      return await occupied(host, cluster, await reach.to({ ...host.ssh, address: host.address }));
+    } catch (error) {
+      if (error instanceof DeployError) return { problems: [error.problem] };
+      throw error;
+    }
+  };
+  const asked = await Promise.all(cluster.hosts.filter(host => !host.maintenance).map(ask)).finally(() =>
+    reach.close(),
   );
-  for (const bastion of bastions.values()) (await bastion.catch(() => null))?.close();
   const problems = asked.flatMap(one => ('problems' in one ? one.problems : []));
   for (const problem of problems) process.stderr.write(`${problemText(problem)}\n`);
   const code = problems.length > 0 ? 1 : 0;

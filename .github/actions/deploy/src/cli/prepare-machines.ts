@@ -5,14 +5,13 @@ import { marked } from '../report/wrapped.ts';
 import type { Examination, ExaminedMachine, Examiner } from '../run/examine.ts';
 import { plural } from '../world/plural.ts';
 import { askYesNo, canAsk } from './ask.ts';
+import { say } from './say.ts';
 
 /** Returns what machines lack and may be given; nothing where another run works on a machine. */
 export const lackingIn = ({ machines }: Examination): Lacking[] =>
   machines.flatMap(({ host, machine, found }) => (machine.lock === null ? lackingOn(host.address, found) : []));
 
 type Preparer = Pick<Examiner, 'look' | 'make'>;
-
-const say = (text: string): void => void process.stderr.write(`${text}\n`);
 
 /**
  * Lists what machines lack, and gives it to them after one question.

@@ -1,10 +1,11 @@
-import { readFile } from 'node:fs/promises';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../error.ts';
+import { listedIn } from '../listed-in.ts';
 import { readDesired } from '../repository/desired.ts';
+import { readKnownHosts } from '../repository/known-hosts-file.ts';
 import { checkAddresses, chosenHosts } from '../run/chosen-hosts.ts';
 import { counting } from '../ssh/counters.ts';
-import { type KnownHosts, parseKnownHosts } from '../ssh/known-hosts.ts';
+import type { KnownHosts } from '../ssh/known-hosts.ts';
 import type { Access } from '../ssh/login-failure.ts';
 import { Reach } from '../ssh/reach.ts';
 import type { FeWays } from '../starrocks/leader-session.ts';
@@ -36,8 +37,7 @@ export interface SiteMachine {
   readonly host: CompiledHost | null;
 }
 
-export const hostsOf = (options: { readonly hosts?: string }): string[] =>
-  options.hosts?.split(/[\s,]+/).filter(host => host !== '') ?? [];
+export const hostsOf = (options: { readonly hosts?: string }): string[] => listedIn(options.hosts ?? '');
 
 /** Seconds for the login to a machine that no cluster.yaml describes. */
 const LOGIN_S = 10;
@@ -79,10 +79,8 @@ export async function ownReach(options: KeyOptions, limitSeconds = LOGIN_S): Pro
 }
 
 /** For its own cluster, only the committed file counts, as in a deploy. */
-export const hostKeys = async ({ address, knownHosts }: KeyOptions): Promise<KnownHosts> =>
-  address === undefined
-    ? parseKnownHosts(await readFile(knownHosts, 'utf8').catch(() => ''))
-    : ownKnownHosts(knownHosts);
+export const hostKeys = ({ address, knownHosts }: KeyOptions): Promise<KnownHosts> =>
+  address === undefined ? readKnownHosts(knownHosts) : ownKnownHosts(knownHosts);
 
 /** StarRocks is reached through the SSH server of its own machine. */
 export function feWays({ hosts, fe_ports }: ClusterJson, reach: Reach): FeWays {

@@ -6,6 +6,7 @@ import { type FeWays, LeaderSession } from '../starrocks/leader-session.ts';
 import { splitStatements } from '../starrocks/split-statements.ts';
 import { ROOT } from '../world/place.ts';
 import { feAddress } from './fe-address.ts';
+import { say } from './say.ts';
 import { feWays, ownReach, type SiteOptions } from './site.ts';
 import { runStatement, said } from './sql-output.ts';
 import { prompt } from './sql-prompt.ts';
@@ -35,7 +36,7 @@ export async function sql(words: readonly string[], options: SqlOptions): Promis
       async account => {
         const opened = new LeaderSession({
           ...{ ...account, ways: site.ways, timeoutMs: site.timeoutMs, patienceMs: PATIENCE_MS },
-          ...{ takesAny: isPrompt, say: (line: string) => void process.stderr.write(`${line}\n`) },
+          ...{ takesAny: isPrompt, say },
         });
         await opened.connect();
         return opened;

@@ -1,10 +1,10 @@
-import { readFile } from 'node:fs/promises';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { readDesired } from '../repository/desired.ts';
+import { readKnownHosts } from '../repository/known-hosts-file.ts';
 import { type Connection, type ConnectOptions, reachThroughBastion } from '../ssh/connect.ts';
 import { counting } from '../ssh/counters.ts';
 import { fetchHostKey } from '../ssh/fetch-host-key.ts';
-import { type HostKey, hostName, type KnownHosts, keysOf, parseKnownHosts, recognise } from '../ssh/known-hosts.ts';
+import { type HostKey, hostName, type KnownHosts, keysOf, recognise } from '../ssh/known-hosts.ts';
 import { addHostKeys } from './add-host-keys.ts';
 import { learnKeys } from './learn-keys.ts';
 import { ownKeys } from './own-keys.ts';
@@ -26,11 +26,10 @@ export async function trust(options: TrustOptions): Promise<number> {
     recognise(known, all);
     return all.filter(({ host, port }) => keysOf(known, host, port).keys.length === 0);
   };
-  const read = async () => parseKnownHosts(await readFile(options.knownHosts, 'utf8').catch(() => ''));
-  const direct = unknown(await read()).filter(({ behind }) => behind === null);
+  const direct = unknown(await readKnownHosts(options.knownHosts)).filter(({ behind }) => behind === null);
   const first = await learn(direct, options, place => fetchHostKey(place, cluster.timeouts.ssh));
   // Machines behind a bastion can be asked only after the bastion's own key is known.
-  const known = await read();
+  const known = await readKnownHosts(options.knownHosts);
   const behind = unknown(known).filter(place => place.behind !== null);
   if (direct.length + behind.length === 0) {
     process.stdout.write(

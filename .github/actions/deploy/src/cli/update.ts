@@ -2,7 +2,8 @@ import { PROGRAM } from '../install/program-files.ts';
 import { prepareUpdate, reviewWith, type Update } from '../install/repository-update.ts';
 import { workflowPatch } from '../install/update-plan.ts';
 import { visible } from '../safe-text/visible.ts';
-import { askYesNo, canAsk } from './ask.ts';
+import { mayWrite } from './ask.ts';
+import { print } from './say.ts';
 
 export interface UpdateOptions {
   readonly sha256?: string;
@@ -10,11 +11,9 @@ export interface UpdateOptions {
   readonly yes?: boolean;
 }
 
-const print = (text: string): void => void process.stdout.write(`${text}\n`);
-
 /** Brings a newer release of this program into the repository, and shows which nodes a deploy of it would restart. */
-export async function update(source: string, { sha256, dryRun, yes }: UpdateOptions): Promise<number> {
-  const input = { folder: '.', source, sha256: sha256 ?? null, mayWriteWorkflows: true };
+export async function update(source: string, options: UpdateOptions): Promise<number> {
+  const input = { folder: '.', source, sha256: options.sha256 ?? null, mayWriteWorkflows: true };
   const found = await prepareUpdate(input, process.env);
   if (found === null) {
     print('This repository has the newest release already.');
@@ -22,8 +21,8 @@ export async function update(source: string, { sha256, dryRun, yes }: UpdateOpti
   }
   try {
     print(overview(found));
-    if (dryRun === true) return 2;
-    if (yes !== true && canAsk() && !(await askYesNo('Update?'))) return 1;
+    if (options.dryRun === true) return 2;
+    if (!(await mayWrite(options, 'Update?'))) return 1;
     print(`\n${(await found.apply()).trimEnd()}\n`);
     const { said, refused } = await reviewWith(PROGRAM);
     print(said);

@@ -1,4 +1,4 @@
-import { readFile, rename, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { confIn } from '#compiler/command/compiled-folder.ts';
 import { compile } from '#compiler/compile.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
@@ -7,6 +7,7 @@ import { beLabel } from '#compiler/ports/names.ts';
 import { rewritePorts, type WantedPorts } from '#compiler/ports/rewrite.ts';
 import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError } from '../error.ts';
+import { writeWhole } from '../install/repository-disk.ts';
 
 /** The cluster file with other ports, and the places in it where a person has to write them. */
 interface Written {
@@ -67,7 +68,7 @@ export const lines = ({ fe, be }: WantedPorts): string[] => [
   ),
 ];
 
-/** Renamed into place: a kill or a full disk leaves the old file whole. @returns what to say */
+/** @returns what to say */
 export async function writePorts(
   { cluster: file, generated }: { readonly cluster: string; readonly generated: string },
   wanted: WantedPorts,
@@ -75,10 +76,7 @@ export async function writePorts(
 ): Promise<string[]> {
   const old = decodeText(await readFile(file));
   const { text, unplaced } = withPorts(old, wanted, before, () => confIn(generated));
-  if (text !== old) {
-    await writeFile(`${file}.next`, text);
-    await rename(`${file}.next`, file);
-  }
+  if (text !== old) writeWhole(file, text);
   const shared = unplaced.map(place => `${place}: write these yourself, its entry is shared with others`);
   const changed = text === old ? `${file} did not change.` : `${file} changed. Now run \`npm run compile\`.`;
   return [...lines(wanted), ...shared, changed];

@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { HttpClient } from '@actions/http-client';
 import { BearerCredentialHandler } from '@actions/http-client/lib/auth';
-import { DeployError } from '../error.ts';
+import { DeployError, orNull } from '../error.ts';
 import { pauseFor } from './rate-limit.ts';
 
 /** GitHub's REST API for one repository. Requests go through the proxy that the runner's environment names. */
@@ -180,11 +180,7 @@ export interface Author {
 }
 
 /** Returns the account of this token; null for a workflow's token, which may not ask. */
-export const viewer = (github: GitHub): Promise<Author | null> =>
-  github.get<Author>('/user').catch(error => {
-    if (error instanceof DeployError) return null;
-    throw error;
-  });
+export const viewer = (github: GitHub): Promise<Author | null> => orNull(github.get<Author>('/user'));
 
 /**
  * Checks whether our account wrote a text, because anybody can write our marker into their own. Workflow tokens write

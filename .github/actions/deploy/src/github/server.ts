@@ -20,6 +20,10 @@ export function hostOf(url: string): string | null {
   return /^(www|ssh)\.github\.com$/.test(host) ? GITHUB : host;
 }
 
+/** Returns the repository of a git URL, `owner/name`; null where there is none. */
+export const repositoryOf = (url: string): string | null =>
+  /[/:]([^/:]+\/[^/]+?)(?:\.git)?\/?$/.exec(url.trim())?.[1] ?? null;
+
 /** Returns the server on which this workflow runs; null in a terminal. */
 const serverOfRun = (env: Env): string | null => {
   const url = env['GITHUB_SERVER_URL'];

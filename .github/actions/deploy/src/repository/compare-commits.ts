@@ -7,6 +7,7 @@ import { trustChanges } from '../review/trust-changes.ts';
 import { fingerprint } from '../ssh/known-hosts.ts';
 import { fileOfCommit, treeOfCommit } from './base-tree.ts';
 import { clustersOfCommit } from './clusters-of-commit.ts';
+import { COMPILE } from './desired.ts';
 import { readTree } from './generated-tree.ts';
 
 /** The paths to compare: a compiled folder, and the file of trusted host keys, relative to the clone. */
@@ -55,6 +56,6 @@ export function clusterOf(files: ReadonlyMap<string, string>, where: string): Cl
   throw new DeployError({
     code: 'E_GENERATED_BROKEN',
     message: `cluster.json of ${where} cannot be used: ${problems.join(' ')}`,
-    hint: 'Run `npm run compile` and commit generated/. Never edit files there by hand.',
+    hint: COMPILE,
   });
 }

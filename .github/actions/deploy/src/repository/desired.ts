@@ -16,7 +16,7 @@ export interface Desired {
   readonly digests?: KnownDigests;
 }
 
-const COMPILE = 'Run `npm run compile` and commit generated/. Never edit files there by hand.';
+export const COMPILE = 'Run `npm run compile` and commit generated/. Never edit files there by hand.';
 
 /**
  * Reads the folder and checks each file against its checksum in cluster.json.

@@ -7,6 +7,18 @@ export async function git(generated: string, ...args: string[]): Promise<string 
   return answer?.exitCode === 0 ? answer.stdout : null;
 }
 
+/** Returns the path by which `git` knows something in the compiled folder. */
+export const below = (generated: string, path: string): string => `${basename(resolve(generated))}/${path}`;
+
+/** Number of commits to read for one question at most. */
+export const COMMITS = 20;
+
+/** Returns the commits that have changed this path in the compiled folder, newest first. @param how a filter of `git log` */
+export async function commitsOf(generated: string, path: string, how: string, most = COMMITS): Promise<string[]> {
+  const log = await git(generated, 'log', '--format=%H', how, `--max-count=${most}`, '--', below(generated, path));
+  return log?.split('\n').filter(line => line !== '') ?? [];
+}
+
 /** Returns the text of cluster.json as of a commit; null if that commit has none. */
 export const clusterJsonAt = (generated: string, commit: string): Promise<string | null> =>
-  git(generated, 'show', `${commit}:./${basename(resolve(generated))}/cluster.json`);
+  git(generated, 'show', `${commit}:./${below(generated, 'cluster.json')}`);

@@ -1,14 +1,10 @@
-import { basename, resolve } from 'node:path';
 import { hostFolder, inOrder } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import { readHost } from '#compiler/contract/read-host.ts';
 import { isIdle, isTool, servicesOf } from '../world/place.ts';
 import type { World } from '../world/world.ts';
-import { clusterJsonAt, git } from './git-history.ts';
-
-/** Number of commits to read for one host at most, newest first. */
-const COMMITS = 20;
+import { clusterJsonAt, commitsOf } from './git-history.ts';
 
 /**
  * Finds hosts that cluster.yaml no longer names, and services that it no longer has, as git last had them. Returns only
@@ -96,9 +92,7 @@ async function lookUp(
  * first.
  */
 async function* earlier(generated: string, address: string): AsyncGenerator<CompiledHost> {
-  const files = `${basename(resolve(generated))}/${hostFolder(address)}/starrocks-*.env`;
-  const log = await git(generated, 'log', '--format=%H', '--diff-filter=D', `--max-count=${COMMITS}`, '--', files);
-  const removals = log?.split('\n').filter(line => line !== '') ?? [];
+  const removals = await commitsOf(generated, `${hostFolder(address)}/starrocks-*.env`, '--diff-filter=D');
   for (const commit of ['HEAD', ...removals.map(removal => `${removal}^`)]) {
     const text = await clusterJsonAt(generated, commit);
     const host = text === null ? null : readHost(text, address);

@@ -1,11 +1,7 @@
-import { basename, resolve } from 'node:path';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { parseJson } from '#compiler/contract/read-cluster-json.ts';
 import type { World } from '../world/world.ts';
-import { clusterJsonAt, git } from './git-history.ts';
-
-/** Number of commits to read for one label at most, newest first. */
-const COMMITS = 20;
+import { clusterJsonAt, commitsOf } from './git-history.ts';
 
 /**
  * Finds location labels that BEs still have, although cluster.yaml, which gave them, no longer names them. Labels that a
@@ -31,10 +27,7 @@ export async function oldLocations(
 
 /** Whether cluster.yaml once gave this label to this machine. */
 async function gave(generated: string, address: string, label: string): Promise<boolean> {
-  const file = `${basename(resolve(generated))}/cluster.json`;
-  const text = JSON.stringify(label);
-  const log = await git(generated, 'log', '--format=%H', `-S${text}`, `--max-count=${COMMITS}`, '--', file);
-  for (const commit of log?.split('\n').filter(line => line !== '') ?? []) {
+  for (const commit of await commitsOf(generated, 'cluster.json', `-S${JSON.stringify(label)}`)) {
     for (const state of [`${commit}^`, commit]) {
       const json = await clusterJsonAt(generated, state);
       if (json !== null && locationIn(json, address) === label) return true;

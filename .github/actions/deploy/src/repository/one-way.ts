@@ -1,10 +1,9 @@
-import { basename, resolve } from 'node:path';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { compareReleases, releaseOf } from '#compiler/releases/order.ts';
 import { closesWayBack } from '#compiler/releases/path.ts';
 import type { OneWay } from '#compiler/releases/release-table.ts';
 import type { World } from '../world/world.ts';
-import { git } from './git-history.ts';
+import { commitsOf } from './git-history.ts';
 
 /**
  * Finds settings with which BEs have written data that the declared release cannot read. Looks only if the cluster is to go
@@ -30,8 +29,5 @@ export async function oneWay(
   return closing.filter((_, at) => found[at]).map(({ name }) => name);
 }
 
-async function wasWritten(generated: string, { name, value }: OneWay): Promise<boolean> {
-  const hosts = `${basename(resolve(generated))}/hosts`;
-  const log = await git(generated, 'log', '--format=%H', `-S${name} = ${value}`, '--max-count=1', '--', hosts);
-  return log !== null && log.trim() !== '';
-}
+const wasWritten = async (generated: string, { name, value }: OneWay): Promise<boolean> =>
+  (await commitsOf(generated, 'hosts', `-S${name} = ${value}`, 1)).length > 0;

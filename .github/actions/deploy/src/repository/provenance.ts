@@ -1,5 +1,6 @@
 import { DeployError, orNull } from '../error.ts';
 import { apiOf, type Env, gitHub } from '../github/client.ts';
+import { repositoryOf } from '../github/server.ts';
 import { runProgram } from '../run-program.ts';
 import type { Marker } from '../world/world.ts';
 
@@ -40,7 +41,7 @@ export async function provenance(folder: string, env: Env, deployed: readonly st
   }
   const user = env['USER'] ?? env['LOGNAME'] ?? 'somebody';
   const origin = (await git(folder, 'remote', 'get-url', 'origin')) ?? '';
-  const name = /[/:]([^/:]+\/[^/]+?)(?:\.git)?\/?$/.exec(origin)?.[1] ?? '';
+  const name = repositoryOf(origin) ?? '';
   const open = deployed.length === 0 ? null : await git(folder, 'status', '--porcelain', '--', ...deployed);
   const uncommitted = commit !== '' && open !== null && open !== '';
   return { repository: name, commit, run: `${user}@${env['HOSTNAME'] ?? 'terminal'}`, actor: user, uncommitted };

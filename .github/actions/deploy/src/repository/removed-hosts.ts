@@ -1,21 +1,19 @@
-import { basename, resolve } from 'node:path';
 import { hostFile } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { readHost } from '#compiler/contract/read-host.ts';
-import { clusterJsonAt, git } from './git-history.ts';
+import { below, COMMITS, clusterJsonAt, git } from './git-history.ts';
 
 /** Later, nobody powers a machine on again without a look at what it carries. */
 const AGE = '90.days';
-const COMMITS = 20;
 
 /** Returns the machines that cluster.yaml no longer names, as git last had them, the newest removal first. */
 export async function removedHosts(generated: string, { hosts }: ClusterJson): Promise<CompiledHost[]> {
-  const files = `${basename(resolve(generated))}/hosts/*/docker-compose.yml`;
+  const files = below(generated, 'hosts/*/docker-compose.yml');
   const wanted = [`--since=${AGE}`, `--max-count=${COMMITS}`, '--diff-filter=D', '--no-renames', '--name-only'];
   const [log, now] = await Promise.all([
     git(generated, 'log', '--format=commit %H', ...wanted, '--', files),
     // A removal that is in no commit yet.
-    git(generated, 'ls-tree', '-r', '--name-only', 'HEAD', '--', `${basename(resolve(generated))}/hosts/`),
+    git(generated, 'ls-tree', '-r', '--name-only', 'HEAD', '--', below(generated, 'hosts/')),
   ]);
   const found = new Map<string, CompiledHost>();
   let commit = 'HEAD';

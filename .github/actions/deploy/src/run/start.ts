@@ -4,6 +4,7 @@ import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.t
 import { hostKeysFor } from '../diagnose/host-keys.ts';
 import { DeployError } from '../error.ts';
 import type { Env } from '../github/client.ts';
+import { listedIn } from '../listed-in.ts';
 import type { RunReport } from '../report/run-report.ts';
 import { confSecrets } from '../repository/conf-secrets.ts';
 import { type Desired, readDesired } from '../repository/desired.ts';
@@ -130,8 +131,7 @@ const DAY = 86_400;
 /** Replaces limits of cluster.yaml with those of this run. @throws DeployError E_INPUT */
 function withTimeouts({ cluster, ...rest }: Desired, wanted: string): Desired {
   const names = Object.keys(cluster.timeouts);
-  const given = wanted.split(/[\s,]+/).filter(limit => limit !== '');
-  const limits = given.map((limit): [string, number] => {
+  const limits = listedIn(wanted).map((limit): [string, number] => {
     const [, name = '', seconds = ''] = /^([a-z_]+)=(\d{1,5})$/.exec(limit) ?? [];
     // With 0, a run does not wait for the lock of another run.
     const fewest = name === 'lock' ? 0 : 1;

@@ -1,0 +1,2 @@
+/** Returns the items of a list that a person has typed, with commas or blanks between them. */
+export const listedIn = (text: string): string[] => text.split(/[\s,]+/).filter(item => item !== '');
