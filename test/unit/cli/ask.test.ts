@@ -1,30 +1,15 @@
-import { PassThrough } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { atTerminal } from './terminal.ts';
 
-/** A terminal, and everything that it shows. */
-let terminal: PassThrough;
-let said: string;
+const terminal = atTerminal();
 let module: typeof import('#deploy/cli/ask.ts');
-const tty = process.stderr.isTTY;
 
 beforeEach(async () => {
-  said = '';
-  terminal = Object.assign(new PassThrough(), { isTTY: true, setRawMode: () => undefined });
-  vi.spyOn(process, 'stdin', 'get').mockReturnValue(terminal as unknown as typeof process.stdin);
-  process.stderr.isTTY = true;
-  vi.spyOn(process.stderr, 'write').mockImplementation(text => {
-    said += text;
-    return true;
-  });
-  vi.stubEnv('CI', undefined);
   vi.resetModules();
   module = await import('#deploy/cli/ask.ts');
 });
 afterEach(() => {
-  vi.restoreAllMocks();
-  vi.unstubAllEnvs();
   vi.useRealTimers();
-  process.stderr.isTTY = tty;
 });
 
 describe('a question in a terminal where nobody is', () => {
@@ -32,31 +17,37 @@ describe('a question in a terminal where nobody is', () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     const answer = module.askYesNo('Do this?');
     await vi.advanceTimersByTimeAsync(299_000);
-    expect(said).toBe('Do this? [y/N] ');
+    expect(terminal.said).toBe('Do this? [y/N] ');
     await vi.advanceTimersByTimeAsync(1000);
     expect(await answer).toBe(false);
-    expect(said).toBe('Do this? [y/N] \nNobody answered within 5 minutes. Give --yes where nobody can answer.\n');
+    expect(terminal.said).toBe(
+      'Do this? [y/N] \nNobody answered within 5 minutes. Give --yes where nobody can answer.\n',
+    );
     expect(await module.askHidden('Passphrase: ', 'SSH_PASSPHRASE')).toBeNull();
   });
 
   it('is a no when the input has ended', async () => {
-    terminal.end();
+    terminal.keyboard.end();
     expect(await module.askYesNo('Do this?')).toBe(false);
-    expect(said).toBe('Do this? [y/N] \nThe input ended before an answer. Give --yes where nobody can answer.\n');
+    expect(terminal.said).toBe(
+      'Do this? [y/N] \nThe input ended before an answer. Give --yes where nobody can answer.\n',
+    );
   });
 
   it('for a secret ends too when the input has ended, which a terminal shows as NUL', async () => {
-    terminal.write('\0');
+    terminal.keyboard.write('\0');
     expect(await module.askHidden('Passphrase: ', 'SSH_PASSPHRASE')).toBeNull();
-    expect(said).toBe('Passphrase: \nThe input ended before an answer. Give SSH_PASSPHRASE where nobody can answer.\n');
+    expect(terminal.said).toBe(
+      'Passphrase: \nThe input ended before an answer. Give SSH_PASSPHRASE where nobody can answer.\n',
+    );
   });
 });
 
 it('waits for a clear answer', async () => {
   const answer = module.askYesNo('Do this?');
   for (const line of ['perhaps', ' YES ']) {
-    await vi.waitFor(() => expect(said.match(/\?/g)).toHaveLength(line === 'perhaps' ? 1 : 2));
-    terminal.write(`${line}\n`);
+    await vi.waitFor(() => expect(terminal.said.match(/\?/g)).toHaveLength(line === 'perhaps' ? 1 : 2));
+    terminal.keyboard.write(`${line}\n`);
   }
   expect(await answer).toBe(true);
 });
@@ -75,10 +66,10 @@ it.each([
 it('hides what is drawn again and again while it waits', async () => {
   const seen: string[] = [];
   module.hideForQuestions(() => {
-    seen.push(`hidden after ${JSON.stringify(said)}`);
-    return () => seen.push(`shown after ${JSON.stringify(said)}`);
+    seen.push(`hidden after ${JSON.stringify(terminal.said)}`);
+    return () => seen.push(`shown after ${JSON.stringify(terminal.said)}`);
   });
-  terminal.write('y\n');
+  terminal.keyboard.write('y\n');
   await module.askYesNo('Do this?');
   expect(seen).toEqual(['hidden after ""', 'shown after "Do this? [y/N] "']);
 });

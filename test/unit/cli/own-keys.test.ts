@@ -3,52 +3,26 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { PassThrough } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ownKeys } from '#deploy/cli/own-keys.ts';
 import type { Keyring } from '#deploy/ssh/keyring.ts';
 import { lockedKey } from '../../e2e/locked-key.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
 import { SshAgent } from '../../sandbox/ssh-agent.ts';
+import { atTerminal } from './terminal.ts';
 
-/** A person at a terminal, who types these lines as soon as a passphrase is asked for. */
-let answers: string[];
-let said: string;
-/** Does the terminal keep to itself what is typed? */
-let hidden: boolean;
+const terminal = atTerminal({ secret: /^Passphrase of / });
 let folder: string;
-const tty = process.stderr.isTTY;
 
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-key-'));
-  said = '';
-  hidden = false;
-  const setRawMode = (raw: boolean) => {
-    hidden = raw;
-  };
-  const terminal = Object.assign(new PassThrough(), { isTTY: true, setRawMode });
-  vi.spyOn(process, 'stdin', 'get').mockReturnValue(terminal as unknown as typeof process.stdin);
-  process.stderr.isTTY = true;
   vi.stubEnv('SSH_PRIVATE_KEY', undefined);
   vi.stubEnv('SSH_PASSPHRASE', undefined);
   vi.stubEnv('SSH_AUTH_SOCK', undefined);
-  vi.stubEnv('CI', undefined);
   vi.stubEnv('HOME', folder);
   mkdirSync(join(folder, '.ssh'));
-  vi.spyOn(process.stderr, 'write').mockImplementation(text => {
-    said += text;
-    if (!/^Passphrase of /.test(String(text))) return true;
-    expect(hidden).toBe(true);
-    setImmediate(() => terminal.write(`${answers.shift()}\n`));
-    return true;
-  });
 });
-afterEach(() => {
-  vi.restoreAllMocks();
-  vi.unstubAllEnvs();
-  process.stderr.isTTY = tty;
-  rmSync(folder, { recursive: true });
-});
+afterEach(() => rmSync(folder, { recursive: true }));
 
 const keyFile = (name: string, text: string): string => {
   const file = join(folder, name);
@@ -59,20 +33,20 @@ const keyFile = (name: string, text: string): string => {
 describe('with --identity', () => {
   it('asks for the passphrase of the key once a run, and again after a slip, and shows nothing of it', async () => {
     const file = keyFile('locked', lockedKey(keyPair().private, 'a secret'));
-    answers = ['a slip', 'a secret'];
+    terminal.answers = ['a slip', 'a secret'];
     for (const { keys } of [await ownKeys(file), await ownKeys(file)])
       expect(keys).toMatchObject([{ file, state: 'open', secrets: [expect.any(String), 'a secret'] }]);
-    expect(said).toBe(`Passphrase of ${file}: \n`.repeat(2));
+    expect(terminal.said).toBe(`Passphrase of ${file}: \n`.repeat(2));
   });
 
   it('asks nothing of a key that needs no passphrase', async () => {
-    answers = [];
+    terminal.answers = [];
     expect((await ownKeys(keyFile('open', keyPair().private))).keys).toMatchObject([{ state: 'open' }]);
-    expect(said).toBe('');
+    expect(terminal.said).toBe('');
   });
 
   it('refuses a key that nobody opens', async () => {
-    answers = ['wrong', 'wrong', 'wrong'];
+    terminal.answers = ['wrong', 'wrong', 'wrong'];
     const file = keyFile('locked', lockedKey(keyPair().private, 'a secret'));
     await expect(ownKeys(file)).rejects.toMatchObject({ problem: { code: 'E_KEY_FORMAT' } });
   });
@@ -122,7 +96,7 @@ describe('of ssh-agent and ~/.ssh', () => {
     keyFile('.ssh/id_rsa', pairs.older.private);
     const wanted = ['both in agent', 'other in agent', 'own in file', 'older in file'];
     expect(order(await foundKeys(), pairs)).toEqual(wanted);
-    expect(said).toBe('');
+    expect(terminal.said).toBe('');
   });
 
   it('a key of the agent comes first too where only its public half is in ~/.ssh', async () => {
@@ -149,10 +123,10 @@ describe('of ssh-agent and ~/.ssh', () => {
   it('a passphrase is asked for when a machine knows the key, not before', async () => {
     const source = keyFile('.ssh/id_ed25519', lockedKey(keyPair().private, 'a secret'));
     const { keys } = await foundKeys();
-    expect([keys[0]?.state, said]).toEqual(['locked', '']);
-    answers = ['a secret'];
+    expect([keys[0]?.state, terminal.said]).toEqual(['locked', '']);
+    terminal.answers = ['a secret'];
     await keys[0]?.unlock();
-    expect([keys[0]?.state, said]).toEqual(['open', `Passphrase of ${source}: \n`]);
+    expect([keys[0]?.state, terminal.said]).toEqual(['open', `Passphrase of ${source}: \n`]);
   });
 
   it('a damaged key does not keep the others from being used', async () => {
@@ -169,7 +143,7 @@ describe('of ssh-agent and ~/.ssh', () => {
     expect(order(await foundKeys(pub), { chosen })).toEqual(['chosen in agent']);
     const locked = keyFile('locked', lockedKey(chosen.private, 'a secret'));
     expect(order(await foundKeys(locked), { chosen })).toEqual(['chosen in agent']);
-    expect(said).toBe('');
+    expect(terminal.said).toBe('');
     await expect(foundKeys(keyFile('strange.pub', keyPair().public))).rejects.toMatchObject({
       problem: { code: 'E_KEY_FORMAT', message: 'The SSH key is a public key.' },
     });

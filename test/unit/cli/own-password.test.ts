@@ -1,45 +1,20 @@
-import { PassThrough } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { newPassword, ownPassword, type Try } from '#deploy/cli/own-password.ts';
 import { Project } from '../../e2e/project.ts';
+import { atTerminal } from './terminal.ts';
 
-/** A person at a terminal, who types these lines as soon as a password is asked for. */
-let answers: string[];
-let said: string;
-let hidden: boolean;
+const terminal = atTerminal({ secret: /: $/ });
 let project: Project;
-const tty = process.stderr.isTTY;
 
 beforeEach(() => {
   project = new Project('');
   project.compile(
     'cluster: analytics\nstarrocks: { version: 4.1.8, password: true }\nmaster_host: 192.0.2.1\nhosts: [192.0.2.1, 192.0.2.2, 192.0.2.3]\n',
   );
-  said = '';
-  hidden = false;
-  const setRawMode = (raw: boolean) => {
-    hidden = raw;
-  };
-  const terminal = Object.assign(new PassThrough(), { isTTY: true, setRawMode });
-  vi.spyOn(process, 'stdin', 'get').mockReturnValue(terminal as unknown as typeof process.stdin);
-  process.stderr.isTTY = true;
   vi.stubEnv('STARROCKS_PASSWORD', undefined);
   vi.stubEnv('STARROCKS_PASSWORD_NEW', undefined);
-  vi.stubEnv('CI', undefined);
-  vi.spyOn(process.stderr, 'write').mockImplementation(text => {
-    said += text;
-    if (!String(text).endsWith(': ')) return true;
-    expect(hidden).toBe(true);
-    setImmediate(() => terminal.write(`${answers.shift()}\n`));
-    return true;
-  });
 });
-afterEach(() => {
-  vi.restoreAllMocks();
-  vi.unstubAllEnvs();
-  process.stderr.isTTY = tty;
-  project.remove();
-});
+afterEach(() => project.remove());
 
 const options = () => ({ generated: project.generated, knownHosts: 'none' });
 const cluster =
@@ -50,39 +25,39 @@ const QUESTION = 'StarRocks password of root on analytics: \n';
 
 describe('a StarRocks password that the environment lacks', () => {
   it('is asked for once, tried against the cluster, and asked for again after a slip', async () => {
-    answers = ['a slip', 'a secret'];
+    terminal.answers = ['a slip', 'a secret'];
     for (const mode of ['status', 'deploy'] as const)
       expect(await ownPassword(mode, options(), cluster('a secret'))).toBe('a secret');
-    expect(said).toBe(`${QUESTION}StarRocks does not take this password.\n${QUESTION}`);
+    expect(terminal.said).toBe(`${QUESTION}StarRocks does not take this password.\n${QUESTION}`);
   });
 
   it('is typed twice before a deploy gives it to a cluster that has none', async () => {
-    answers = ['a slip', 'a secret', 'a secret', 'a secret'];
+    terminal.answers = ['a slip', 'a secret', 'a secret', 'a secret'];
     expect(await ownPassword('deploy', options(), cluster(null))).toBe('a secret');
-    expect(said).toContain('These are two different passwords.\n');
-    expect(answers).toEqual([]);
+    expect(terminal.said).toContain('These are two different passwords.\n');
+    expect(terminal.answers).toEqual([]);
   });
 
   it('is not asked for in a script, nor where it is set or the person gives none', async () => {
-    answers = ['', ''];
+    terminal.answers = ['', ''];
     expect(await ownPassword('status', options(), cluster('x'))).toBeNull();
-    expect(said).toBe(QUESTION);
+    expect(terminal.said).toBe(QUESTION);
     vi.stubEnv('STARROCKS_PASSWORD', 'x');
     expect(await ownPassword('status', options(), cluster('x'))).toBeNull();
     vi.stubEnv('STARROCKS_PASSWORD', undefined);
     vi.stubEnv('CI', 'true');
     expect(await ownPassword('status', options(), cluster('x'))).toBeNull();
-    expect(said).toBe(QUESTION);
+    expect(terminal.said).toBe(QUESTION);
   });
 
   it('is not asked for where a change of it finds none', async () => {
     expect(await ownPassword('password', options(), async () => 'right')).toBeNull();
-    expect(said).toBe('');
+    expect(terminal.said).toBe('');
   });
 });
 
 it('a new password is typed twice', async () => {
-  answers = ['one', 'two', 'three', 'three'];
+  terminal.answers = ['one', 'two', 'three', 'three'];
   expect(await newPassword(project.generated, undefined)).toBe('three');
-  expect(said).toContain('New StarRocks password of root on analytics: ');
+  expect(terminal.said).toContain('New StarRocks password of root on analytics: ');
 });

@@ -1,11 +1,11 @@
-import { PassThrough } from 'node:stream';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { beforeEach, expect, it, vi } from 'vitest';
 import { prepareMachines } from '#deploy/cli/prepare-machines.ts';
 import type { Change } from '#deploy/conditions/fix.ts';
 import { judged } from '#deploy/diagnose/checks.ts';
 import type { Examination, ExaminedMachine } from '#deploy/run/examine.ts';
 import type { HostWorld } from '#deploy/world/world.ts';
 import { examined, wellMachine } from '../conditions/examined.ts';
+import { atTerminal } from './terminal.ts';
 
 const RUN = { run: 'run 7', actor: 'you', commit: '', since: '' };
 
@@ -26,34 +26,18 @@ const preparer = (fails = '') => ({
   },
 });
 
-let said = '';
-let answer: string | null;
-const tty = process.stderr.isTTY;
+const terminal = atTerminal({ question: /\[y\/N\] $/ });
 
 beforeEach(() => {
-  said = '';
-  answer = null;
   made.length = 0;
-  const terminal = Object.assign(new PassThrough(), { isTTY: true }) as unknown as typeof process.stdin & PassThrough;
-  vi.spyOn(process, 'stdin', 'get').mockReturnValue(terminal);
-  process.stderr.isTTY = true;
-  vi.stubEnv('CI', undefined);
-  vi.spyOn(process.stderr, 'write').mockImplementation(text => {
-    said += text;
-    if (answer !== null && /\[y\/N\] $/.test(String(text))) terminal.write(`${answer}\n`);
-    return true;
-  });
-});
-afterEach(() => {
-  vi.restoreAllMocks();
-  vi.unstubAllEnvs();
-  process.stderr.isTTY = tty;
 });
 
 it('lists every change before its one question, and makes these changes after a yes', async () => {
-  answer = 'y';
+  terminal.answers = ['y'];
   expect(await prepareMachines(preparer(), lacking, {})).not.toBeNull();
-  expect(said).toMatch(/Let Docker start at boot\n.*vm\.swappiness = 0\nMake these changes on 1 machine, as root\? /s);
+  expect(terminal.said).toMatch(
+    /Let Docker start at boot\n.*vm\.swappiness = 0\nMake these changes on 1 machine, as root\? /s,
+  );
   expect(made).toEqual([
     { kind: 'run', words: ['systemctl', 'enable', 'docker'] },
     { kind: 'setting', name: 'vm.swappiness', value: '0' },
@@ -61,7 +45,7 @@ it('lists every change before its one question, and makes these changes after a 
 });
 
 it.each(['n', ''])('changes nothing after %j', async no => {
-  answer = no;
+  terminal.answers = [no];
   expect([await prepareMachines(preparer(), lacking, {}), made]).toEqual([null, []]);
 });
 
@@ -74,11 +58,11 @@ it('changes nothing where nobody can answer, unless somebody has agreed', async 
 
 it('leaves a machine alone on which another run works', async () => {
   const locked = machine({ swappiness: '60' }, { lock: RUN });
-  expect([await prepareMachines(preparer(), locked, { yes: true }), made, said]).toEqual([null, [], '']);
+  expect([await prepareMachines(preparer(), locked, { yes: true }), made, terminal.said]).toEqual([null, [], '']);
 });
 
 it('names what fails, and does the rest', async () => {
   await prepareMachines(preparer('systemctl'), lacking, { yes: true });
-  expect(said).toContain('10.0.0.1: Let Docker start at boot: no space left');
+  expect(terminal.said).toContain('10.0.0.1: Let Docker start at boot: no space left');
   expect(made).toHaveLength(1);
 });
