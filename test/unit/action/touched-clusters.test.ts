@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -7,6 +6,7 @@ import { findClusters } from '#compiler/command/find-clusters.ts';
 import { compile } from '#compiler/compile.ts';
 import { hasBackup, touchedClusters } from '#deploy/action/touched-clusters.ts';
 import { GitHubServer } from '../../github/server.ts';
+import { gitIn } from '../repository/git-in.ts';
 
 const before = process.cwd();
 let folder: string;
@@ -28,11 +28,7 @@ afterEach(async () => {
   await api.stop();
 });
 
-const git = (...args: string[]): string =>
-  execFileSync('git', ['-c', 'user.name=ada', '-c', 'user.email=ada@example.org', ...args], {
-    encoding: 'utf8',
-    stdio: 'pipe',
-  }).trim();
+const git = (...args: string[]) => gitIn(folder, ...args);
 
 function commit(...files: string[]): void {
   for (const file of files) {

@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,6 +5,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { oldLocations } from '#deploy/repository/old-locations.ts';
 import { known, type World } from '#deploy/world/world.ts';
 import { cluster, deployed, type HostSketch } from '../plan/worlds.ts';
+import { gitIn } from './git-in.ts';
 
 let folder: string;
 const generated = () => join(folder, 'generated');
@@ -17,8 +17,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-const git = (...args: string[]) =>
-  execFileSync('git', ['-c', 'user.name=ada', '-c', 'user.email=ada@example.org', ...args], { cwd: folder });
+const git = (...args: string[]) => gitIn(folder, ...args);
 
 /** Commits what cluster.yaml compiles to. */
 function commit(...hosts: readonly HostSketch[]) {

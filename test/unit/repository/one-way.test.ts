@@ -1,10 +1,10 @@
-import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { oneWay } from '#deploy/repository/one-way.ts';
 import { cluster, deployed } from '../plan/worlds.ts';
+import { gitIn } from './git-in.ts';
 
 const NAME = 'enable_binary_plain_delta_offset';
 let folder: string;
@@ -17,8 +17,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-const git = (...args: string[]) =>
-  execFileSync('git', ['-c', 'user.name=ada', '-c', 'user.email=ada@example.org', ...args], { cwd: folder });
+const git = (...args: string[]) => gitIn(folder, ...args);
 
 function commit(line: string): void {
   writeFileSync(join(folder, 'generated/hosts/10.0.0.1/be.conf'), `sys_log_level = INFO\n${line}\n`);

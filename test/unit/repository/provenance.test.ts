@@ -6,16 +6,13 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { checkSuccession, headOfMain, type Provenance, provenance } from '#deploy/repository/provenance.ts';
 import type { Marker } from '#deploy/world/world.ts';
 import { GitHubServer } from '../../github/server.ts';
+import { gitIn } from './git-in.ts';
 
 let clone: string;
 /** First commit, the one after it, and one beside that. */
 let commits: { readonly first: string; readonly second: string; readonly aside: string };
 
-const git = (...args: string[]): string =>
-  execFileSync('git', ['-c', 'user.name=ada', '-c', 'user.email=ada@example.com', ...args], {
-    cwd: clone,
-    encoding: 'utf8',
-  }).trim();
+const git = (...args: string[]) => gitIn(clone, ...args);
 
 function commit(message: string): string {
   git('commit', '-q', '--allow-empty', '--no-gpg-sign', '-m', message);

@@ -1,9 +1,9 @@
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { DeployError } from '#deploy/error.ts';
 import { Project } from '../../e2e/project.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
+import { problemOf } from '../problem-of.ts';
 
 /** What a deploy says to a clone that is not in order: before any machine is asked, and never with a stack trace. */
 let project: Project;
@@ -22,12 +22,7 @@ hosts: [192.0.2.1, 192.0.2.2, 192.0.2.3]
 afterEach(() => project.remove());
 
 async function refused(input: Parameters<Project['prepare']>[1] = {}): Promise<unknown> {
-  const error = await project.prepare('deploy', input).then(
-    () => null,
-    (one: unknown) => one,
-  );
-  if (!(error instanceof DeployError)) throw error ?? new Error('it was not refused');
-  const { code, message, hint } = error.problem;
+  const { code, message, hint } = await problemOf(project.prepare('deploy', input));
   return { code, message: message.replaceAll(project.folder, '~'), hint };
 }
 

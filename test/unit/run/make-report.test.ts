@@ -11,6 +11,7 @@ import { newState, type RunState } from '#deploy/run/run-state.ts';
 import { type Step, stepTitle } from '#deploy/world/step.ts';
 import { known, type World } from '#deploy/world/world.ts';
 import { cluster, deployed, everything, meets, withMachine } from '../plan/worlds.ts';
+import { runOptions } from './run-options.ts';
 
 const changed = { be_conf: 'other' };
 const desired = cluster([changed, changed, changed, { maintenance: true }, {}, {}]);
@@ -36,12 +37,8 @@ const unreached = new DeployError({
 });
 
 function reported(state: Partial<RunState>, more: readonly (readonly [string, DeployError])[] = []): RunReport {
-  const asked = {
-    ...{ mode: 'deploy' as const, desired: { cluster: desired, files: new Map() }, why: null },
-    provenance: { repository: '', commit: '', run: '', actor: '' },
-  };
   return runReport(
-    asked,
+    runOptions(desired),
     { unreached: new Map(more) },
     { ...newState(), started: new Date(0), before: world, world, plan, ...state },
   );
@@ -173,12 +170,8 @@ describe('a run that leaves one machine alone', () => {
 describe('a run for some hosts only', () => {
   const chosen = (hosts: readonly string[] | null): readonly string[] | undefined => {
     const request = { ...everything, hosts: hosts === null ? null : new Set(hosts) };
-    const asked = {
-      ...{ mode: 'deploy' as const, desired: { cluster: desired, files: new Map() }, why: null, request },
-      provenance: { repository: '', commit: '', run: '', actor: '' },
-    };
     const state = { ...newState(), before: world, world, plan };
-    return runReport(asked, { unreached: new Map() }, state).elsewhere;
+    return runReport(runOptions(desired, { request }), { unreached: new Map() }, state).elsewhere;
   };
 
   it('names those that still differ; one for all of them has none left out', () => {

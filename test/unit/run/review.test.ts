@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -10,6 +9,7 @@ import { fingerprint } from '#deploy/ssh/known-hosts.ts';
 import { Project } from '../../e2e/project.ts';
 import { GitHubServer } from '../../github/server.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
+import { gitIn } from '../repository/git-in.ts';
 import { three, yaml } from '../review/sides.ts';
 
 let project: Project;
@@ -25,12 +25,7 @@ afterEach(() => {
   project.remove();
 });
 
-const git = (...args: string[]): string =>
-  execFileSync('git', ['-c', 'user.name=ada', '-c', 'user.email=ada@example.org', ...args], {
-    cwd: project.folder,
-    encoding: 'utf8',
-    stdio: 'pipe',
-  }).trim();
+const git = (...args: string[]) => gitIn(project.folder, ...args);
 
 function commit(text: string): string {
   project.compile(text);
