@@ -3,7 +3,7 @@ import { containersOf } from '../world/place.ts';
 import { asking, type Condition, count, type Examined } from './condition.ts';
 import { gb } from './disks.ts';
 import { type Change, commandOf, type Fix, run, safeFix } from './fix.ts';
-import { FROM_DOCKER, install, installCompose, installDocker } from './packages.ts';
+import { FROM_DOCKER, install, installCompose, installDocker, START_DOCKER } from './packages.ts';
 
 const where = (changes: readonly Change[]): string => (changes.length === 0 ? `: ${FROM_DOCKER}` : '');
 
@@ -19,8 +19,7 @@ function repairDocker(examined: Examined): Fix {
   if (docker.reason.includes('Compose plugin')) return updateCompose(examined);
   // Docker would take the command from podman, which may run other containers.
   const isFree = /not installed/.test(docker.reason) && !/podman/.test(docker.reason);
-  if (!isFree && !/podman/.test(docker.reason))
-    return safeFix('Start Docker, also at each boot', [run('systemctl', 'enable', '--now', 'docker')]);
+  if (!isFree && !/podman/.test(docker.reason)) return safeFix('Start Docker, also at each boot', [START_DOCKER]);
   const { from, changes } = isFree ? installDocker(examined) : { from: '', changes: [] };
   const outlive = changes.length > 0 && examined.answer?.machine['docker_conf'] === 'none' ? LIVE_RESTORE : [];
   return safeFix(`Install Docker Engine and the Compose plugin (v2)${from}${where(changes)}`, [...outlive, ...changes]);

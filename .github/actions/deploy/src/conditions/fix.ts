@@ -22,6 +22,9 @@ export interface Fix {
 export const safeFix = (todo: string, changes: readonly Change[]): Fix =>
   changes.length === 0 ? { todo, command: '' } : { todo, command: commandOf(changes), changes };
 
+/** The same advice and command, where a person has to decide: `doctor --fix` leaves it alone. */
+export const byHand = ({ todo, command }: Fix): Fix => ({ todo, command });
+
 export const run = (...words: readonly string[]): Change => ({ kind: 'run', words });
 
 export const SETTINGS_FILE = '/etc/sysctl.d/90-starrocks.conf';

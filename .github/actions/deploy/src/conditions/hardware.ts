@@ -1,4 +1,5 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { servicesOf } from '../world/place.ts';
 import { asking, type Condition, count } from './condition.ts';
 
 const gib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(1)} GiB`;
@@ -48,9 +49,10 @@ const numbersIn = (list: string): number[] =>
   });
 
 /** @param sizes of the machine's NUMA nodes, `0 KIB 1 KIB …` */
-function outsideNodes({ address, fe, be }: CompiledHost, sizes: string): string | false {
+function outsideNodes(host: CompiledHost, sizes: string): string | false {
+  const { address } = host;
   const bytes = new Map([...sizes.matchAll(/(\d+) (\d+)/g)].map(([, node, kib]) => [Number(node), Number(kib) * 1024]));
-  for (const { name, memory_nodes, ...service } of [...(fe === null ? [] : [fe]), ...be]) {
+  for (const { name, memory_nodes, ...service } of servicesOf(host)) {
     if (memory_nodes === undefined) continue;
     const missing = numbersIn(memory_nodes).filter(node => !bytes.has(node));
     if (missing.length > 0)

@@ -1,11 +1,11 @@
 import { quote } from '../ssh/quote.ts';
 import { asking, type Condition, count } from './condition.ts';
-import { type Fix, run, safeFix } from './fix.ts';
+import { byHand, type Fix, run, safeFix } from './fix.ts';
 
 export const writeSetting = (name: string, value: string | number): Fix =>
   safeFix(`Set ${name}, also for the time after a reboot`, [{ kind: 'setting', name, value: String(value) }]);
 
-const HUGE_PAGES = '/sys/kernel/mm/transparent_hugepage/enabled';
+export const HUGE_PAGES = '/sys/kernel/mm/transparent_hugepage/enabled';
 /** systemd writes what stands there at each boot. */
 const AT_BOOT = '/etc/tmpfiles.d/starrocks.conf';
 
@@ -44,7 +44,7 @@ export const kernel: readonly Condition[] = [
         run('sed', '-i', '/^[^#].*[[:blank:]]swap[[:blank:]]/s/^/#/', '/etc/fstab'),
       ]);
       // Switching swap off moves its pages into memory, which may be too small for them.
-      return answer?.machine['swap_used_kib'] === '0' ? fix : { todo: fix.todo, command: fix.command };
+      return answer?.machine['swap_used_kib'] === '0' ? fix : byHand(fix);
     },
   }),
   setting('vm.swappiness', 'nodes', [0, 10], 'Linux may then move the memory of nodes to the disk.'),

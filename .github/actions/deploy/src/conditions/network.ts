@@ -1,17 +1,16 @@
 import { isIpv6, isName, nameFor } from '#compiler/contract/address.ts';
 import { DeployError } from '../error.ts';
 import { ALLOW_FORWARDING } from '../ssh/allow-forwarding.ts';
-import { containersOf, openedPorts } from '../world/place.ts';
+import { portsOfHost } from '../world/place.ts';
 import { asking, type Condition, type Examined } from './condition.ts';
-import { type Change, fixText, run, safeFix } from './fix.ts';
+import { byHand, type Change, fixText, run, safeFix } from './fix.ts';
 import { addressesOf } from './names.ts';
 import { FREE_ADDRESS, REACHES, SCRAPES, SENDS } from './ways.ts';
 
 /** Opens the ports of this machine to the other machines of the cluster, and to nobody else. */
 function openPorts(examined: Examined): Change[] {
   const { host, fleet, answer } = examined;
-  const services = containersOf(host);
-  const ports = [...new Set(services.flatMap(service => Object.values(openedPorts(service))))].sort((a, b) => a - b);
+  const ports = portsOfHost(host);
   const names = fleet.desired.hosts.map(({ address }) => address).filter(address => address !== host.address);
   const others = addressesOf(names, examined) ?? [];
   if (answer?.machine['firewall']?.includes('ufw'))
@@ -90,7 +89,7 @@ export const network: readonly Condition[] = [
     why: 'It may block connections that nodes need.',
     fix: examined => {
       const fix = safeFix('Open the ports of the cluster to its machines, in the firewall', openPorts(examined));
-      return examined.answer?.machine[SHUT_OUT] === 'yes' ? fix : { todo: fix.todo, command: fix.command };
+      return examined.answer?.machine[SHUT_OUT] === 'yes' ? fix : byHand(fix);
     },
   }),
 ];

@@ -65,17 +65,17 @@ function repository(system: string): Change[] {
   return [run('curl', '-fsSL', '-o', '/etc/yum.repos.d/docker-ce.repo', `${REPOSITORY}/${name}/docker-ce.repo`)];
 }
 
-const START: Change = run('systemctl', 'enable', '--now', 'docker');
+export const START_DOCKER: Change = run('systemctl', 'enable', '--now', 'docker');
 
 /** Returns what installs Docker Engine with Compose v2 and starts it; [] where the distribution is unknown. */
 export function installDocker(examined: Examined): { readonly from: string; readonly changes: readonly Change[] } {
   const own = ownCompose(examined);
-  if (own !== null) return { from: '', changes: [...install(examined, 'docker.io', ...own), START] };
+  if (own !== null) return { from: '', changes: [...install(examined, 'docker.io', ...own), START_DOCKER] };
   const first = repository(systemOf(examined));
   if (first.length === 0) return { from: '', changes: [] };
   return {
     from: " from Docker's own repository",
-    changes: [...first, ...install(examined, ...FROM_REPOSITORY), START],
+    changes: [...first, ...install(examined, ...FROM_REPOSITORY), START_DOCKER],
   };
 }
 

@@ -1,5 +1,5 @@
 import type { BeService, ClusterJson, FeService, ToolService } from '#compiler/contract/cluster-json.ts';
-import { containersOf, openedPorts } from '../world/place.ts';
+import { containersOf, openedPorts, portsOfHost } from '../world/place.ts';
 import type { HostWorld, Listener } from '../world/world.ts';
 import { asking, type Condition, type Examined } from './condition.ts';
 import { writeSetting } from './kernel.ts';
@@ -70,10 +70,9 @@ function portsOfClients({ host }: Examined, range: string, reserved: string): nu
     .split(',')
     .map(part => part.split('-').map(Number))
     .map(([from = 0, to = from]) => ({ from, to }));
-  const ports = new Set(containersOf(host).flatMap(service => Object.values(openedPorts(service))));
-  return [...ports]
-    .filter(port => port >= first && port <= last && !kept.some(({ from, to }) => port >= from && port <= to))
-    .sort((a, b) => a - b);
+  return portsOfHost(host).filter(
+    port => port >= first && port <= last && !kept.some(({ from, to }) => port >= from && port <= to),
+  );
 }
 
 export const ports: readonly Condition[] = [

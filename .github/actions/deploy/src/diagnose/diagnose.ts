@@ -4,7 +4,7 @@ import { fixText } from '../conditions/fix.ts';
 import { isShut, OPEN, REACHES, waysBetween, wayText } from '../conditions/ways.ts';
 import type { ProbeAnswer } from '../machine/probe.ts';
 import { shortened } from '../safe-text/visible.ts';
-import { placeOf } from '../world/renamed.ts';
+import { placeOf } from '../world/row.ts';
 import { lookAt, type Node, neverRan, type View } from '../world/situation.ts';
 import { type Stranger, strangers } from '../world/strangers.ts';
 import type { World } from '../world/world.ts';

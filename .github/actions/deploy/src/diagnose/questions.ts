@@ -22,12 +22,9 @@ const FILES: Readonly<Record<'fe' | 'be', readonly string[]>> = {
   be: ['be.INFO', 'be.WARNING', 'be.out'],
 };
 
-const logFolder = (node: Pick<Node, 'service'>): string | undefined =>
-  node.service.folders.find(folder => folder.use === 'log')?.host;
-
 function logsOf(node: Pick<Node, 'service'>, lines: number): Question[] {
   const { name, kind } = node.service;
-  const folder = logFolder(node);
+  const folder = node.service.folders.find(({ use }) => use === 'log')?.host;
   const files = folder === undefined ? [] : FILES[kind];
   return [
     { kind: 'log', service: name, lines },

@@ -1,7 +1,7 @@
 import { hostPort, isName, shortIpv6 } from '#compiler/contract/address.ts';
 import type { Condition } from '../conditions/condition.ts';
 import { fullDisk, gb } from '../conditions/disks.ts';
-import { wayText } from '../conditions/ways.ts';
+import { isShut, wayText } from '../conditions/ways.ts';
 import { majority } from '../world/gates.ts';
 import { openedPorts } from '../world/place.ts';
 import { type FeNode, neverRan, running } from '../world/situation.ts';
@@ -179,7 +179,7 @@ export function lostQuorum({ v }: Evidence): string | null {
 }
 
 export function shutRoutes({ routes }: Evidence): string | null {
-  const shut = routes.filter(route => route.found === 'timeout' || route.found === 'unreachable');
+  const shut = routes.filter(route => isShut(route.found));
   return shut.length === 0 ? null : shut.map(wayText).join(', ');
 }
 

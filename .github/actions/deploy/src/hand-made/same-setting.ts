@@ -1,4 +1,5 @@
 import { isIpv6, isName, shortIpv6 } from '#compiler/contract/address.ts';
+import { bePortNames, defaultPort } from '#compiler/ports/names.ts';
 import { isFeDefault } from '#compiler/releases/fe-default.ts';
 
 /** Where a setting is compared. */
@@ -12,11 +13,7 @@ export interface Place {
 
 /** Defaults of the keys that the compiler writes into be.conf (config.h). */
 const BE_DEFAULTS: Readonly<Record<string, string>> = {
-  be_port: '9060',
-  be_http_port: '8040',
-  heartbeat_service_port: '9050',
-  brpc_port: '8060',
-  starlet_port: '9070',
+  ...Object.fromEntries(bePortNames.map(name => [name, String(defaultPort(name))])),
   mem_limit: '90%',
 };
 

@@ -2,10 +2,9 @@ import { bePortNames, defaultPort } from '#compiler/ports/names.ts';
 import type { BePorts, Instance, StorageFolder } from '#compiler/schema/written.ts';
 import type { RunningNode } from '../machine/machine-seen.ts';
 import type { Settings, StorageDisk } from '../starrocks/cluster-seen.ts';
-import { confValues } from '../world/conf-values.ts';
 import type { BackendRow } from '../world/world.ts';
 import { confLines } from './conf-lines.ts';
-import { type EntrySource, type HostEntry, onMachine } from './entry-source.ts';
+import { confOf, type EntrySource, type HostEntry, onMachine } from './entry-source.ts';
 import { jvmOptions } from './jvm-options.ts';
 
 /** Where the compiler puts the data of the first BE, below `deploy_dir`. */
@@ -54,13 +53,13 @@ interface Found {
 
 function found(row: BackendRow, { cluster, seen }: EntrySource): Found {
   const node = seen?.nodes.find(one => one.kind === 'be' && heartbeatPort(one) === row.heartbeat_port);
-  const conf = node?.conf == null ? null : confValues(node.conf, { ...node.env, STARROCKS_HOME: node.home });
+  const conf = confOf(node);
   const lines = conf === null ? null : Object.fromEntries(conf);
   return { row, node, lines, settings: cluster.be_settings.known ? (cluster.be_settings.value[row.id] ?? {}) : lines };
 }
 
-const heartbeatPort = ({ conf, env }: RunningNode): number =>
-  Number(confValues(conf ?? '', env).get('heartbeat_service_port') ?? defaultPort('heartbeat_service_port'));
+const heartbeatPort = (node: RunningNode): number =>
+  Number(confOf(node)?.get('heartbeat_service_port') ?? defaultPort('heartbeat_service_port'));
 
 function instance(one: Found, source: EntrySource): Instance {
   const { cluster, note } = source;

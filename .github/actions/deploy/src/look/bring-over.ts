@@ -1,5 +1,6 @@
 import type { MachinesSeen, RunningNode } from '../machine/machine-seen.ts';
 import type { ClusterSeen } from '../starrocks/cluster-seen.ts';
+import { leaderRow } from '../world/row.ts';
 
 /**
  * Returns the steps that bring StarRocks without containers under this program, on the data where it lies; [] if there is
@@ -11,7 +12,7 @@ export function bringOver({ asked, frontends }: ClusterSeen, machines: MachinesS
     return nodes.length === 0 ? [] : [{ address, nodes }];
   });
   if (plain.length === 0) return [];
-  const leader = frontends.find(({ role }) => role === 'LEADER')?.host;
+  const leader = leaderRow(frontends)?.host;
   const last = plain.toSorted((a, b) => Number(a.address === leader) - Number(b.address === leader));
   return [
     `Write its cluster.yaml with \`npm run import -- --from ${asked}\`, then run \`npm run compile\` and \`npm run trust\`.`,

@@ -9,6 +9,7 @@ import { DeployError } from '../error.ts';
 import type { MachineSeen, MachinesSeen } from '../machine/machine-seen.ts';
 import { addressRange } from '../report/address-range.ts';
 import type { ClusterSeen } from '../starrocks/cluster-seen.ts';
+import { leaderRow, renameText } from '../world/row.ts';
 import type { FrontendRow } from '../world/world.ts';
 import type { HostEntry } from './entry-source.ts';
 import { releasesOf } from './findings.ts';
@@ -112,13 +113,13 @@ function refuseMixed({ frontends, backends }: Pick<ClusterSeen, 'frontends' | 'b
     `Some nodes are registered under ${is} (${others.slice(0, 3).join(', ')}), and the others are not. Which of the two a new node gets depends on the FE that leads.`,
     isOfFe
       ? 'Register these FEs as the others, one after the other: stop it, drop it, add it, and start it with an empty metadata folder. `look` works all the same.'
-      : `Register them as the others: \`ALTER SYSTEM MODIFY BACKEND HOST "${first}" TO "${wanted}"\`. A BE keeps its data and does not restart. \`look\` works all the same.`,
+      : `Register them as the others: \`${renameText('BACKEND', first, wanted)}\`. A BE keeps its data and does not restart. \`look\` works all the same.`,
   );
 }
 
 function releaseOfLeader(cluster: ClusterSeen, note: Note): string {
   const { frontends } = cluster;
-  const leader = frontends.find(({ role }) => role === 'LEADER') ?? frontends[0];
+  const leader = leaderRow(frontends) ?? frontends[0];
   const release = releaseOf(leader?.version ?? '');
   const others = [...releasesOf(cluster)].filter(([one]) => one !== release);
   for (const [one, hosts] of others) note(`the nodes on ${addressRange(hosts)} run ${one}: finish the upgrade first`);
@@ -148,7 +149,7 @@ function replication({ fe_settings, backends }: ClusterSeen, note: Note): { defa
 
 /** All FEs share their ports. */
 function portsOfFes({ frontends }: ClusterSeen): NonNullable<Defaults['ports']> {
-  const row = frontends.find(({ role }) => role === 'LEADER') ?? frontends[0];
+  const row = leaderRow(frontends) ?? frontends[0];
   const is: Readonly<Record<FePortName, number>> = {
     http_port: Number(row?.raw['HttpPort']),
     rpc_port: Number(row?.raw['RpcPort']),

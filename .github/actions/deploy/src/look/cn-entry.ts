@@ -1,8 +1,8 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import { bePortNames, defaultPort } from '#compiler/ports/names.ts';
-import { confValues } from '../world/conf-values.ts';
 import { runningPorts } from './be-entry.ts';
 import type { EntrySource, HostEntry } from './entry-source.ts';
+import { confOf } from './entry-source.ts';
 
 /** Describes the compute node of a machine. A machine has one in cluster.yaml. */
 export function cnEntry({ machine, seen, note }: EntrySource): Partial<HostEntry> {
@@ -13,7 +13,7 @@ export function cnEntry({ machine, seen, note }: EntrySource): Partial<HostEntry
       `the CN ${hostPort(machine.address, heartbeat_port)} has no place in cluster.yaml: a machine has one compute node`,
     );
   const node = seen?.nodes.find(({ kind }) => kind === 'cn');
-  const conf = node?.conf == null ? null : confValues(node.conf, { ...node.env, STARROCKS_HOME: node.home });
+  const conf = confOf(node);
   if (conf === null) note(`the memory limit and the cache of the CN on ${machine.address} are not known`);
   const is = runningPorts(row, conf?.get('starlet_port'));
   // Beside a BE, the compiler gives the compute node ports of its own, so those that run must be named.

@@ -1,7 +1,8 @@
 import type { HostEntry } from '#compiler/schema/written.ts';
-import type { ContainerSeen, MachineSeen } from '../machine/machine-seen.ts';
+import type { ContainerSeen, MachineSeen, RunningNode } from '../machine/machine-seen.ts';
 import { mountedAt } from '../machine/mounted-at.ts';
 import type { ClusterSeen } from '../starrocks/cluster-seen.ts';
+import { confValues } from '../world/conf-values.ts';
 import type { Machine } from './machine.ts';
 
 export type { HostEntry };
@@ -22,3 +23,7 @@ export interface EntrySource {
 /** Returns the path on the machine of a path that a process sees; null if it is in the container's own layer. */
 export const onMachine = (path: string, container: ContainerSeen | null): string | null =>
   container === null ? path : mountedAt(path, container.mounts);
+
+/** Returns the settings in the conf file of a node as it reads them; null if nobody could read that file. */
+export const confOf = (node: RunningNode | undefined): ReadonlyMap<string, string> | null =>
+  node?.conf == null ? null : confValues(node.conf, { ...node.env, STARROCKS_HOME: node.home });

@@ -4,9 +4,9 @@ import { isSecretKey } from '#compiler/rules/secret-conf.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
 import type { RunningNode } from '../machine/machine-seen.ts';
 import type { Settings } from '../starrocks/cluster-seen.ts';
-import { confValues } from '../world/conf-values.ts';
+import { asWritten } from '../world/conf-values.ts';
 import { confLines } from './conf-lines.ts';
-import { type EntrySource, type HostEntry, onMachine } from './entry-source.ts';
+import { confOf, type EntrySource, type HostEntry, onMachine } from './entry-source.ts';
 import { jvmOptions } from './jvm-options.ts';
 
 /** Heaps that the compiler gives an FE (compiler/rules/memory.ts). */
@@ -44,8 +44,8 @@ function ownSettings(source: EntrySource, node: RunningNode | undefined): Settin
   const { machine, cluster, release, note } = source;
   const answer = cluster.fe_settings[machine.address];
   const running = Object.entries(answer?.known === true ? answer.value : {});
-  if (node?.conf == null) return toldSettings(running, source);
-  const lines = confValues(node.conf, { ...node.env, STARROCKS_HOME: node.home });
+  const lines = confOf(node);
+  if (lines === null) return toldSettings(running, source);
   const present = (name: string): string => cluster.fe_aliases[name] ?? name;
   const written = new Set([...lines.keys()].map(present));
   const unwritten = running.filter(
@@ -68,10 +68,7 @@ function toldSettings(running: readonly [string, string][], { release, note }: E
   if (unclear.length > 0)
     note(`the FEs may have their own ${unclear.join(', ')}: this program does not know the defaults of ${release}`);
   return Object.fromEntries(
-    all
-      .filter(({ byDefault }) => byDefault === false)
-      // Lists are written without the brackets in which StarRocks shows them.
-      .map(({ name, value }) => [name, value.replace(/^\[(.*)\]$/, '$1').replaceAll(', ', ',')]),
+    all.filter(({ byDefault }) => byDefault === false).map(({ name, value }) => [name, asWritten(value)]),
   );
 }
 

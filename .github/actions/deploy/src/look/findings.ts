@@ -1,9 +1,10 @@
-import { hostPort } from '#compiler/contract/address.ts';
 import { isAtLeast, releaseOf } from '#compiler/releases/order.ts';
 import { UNUSABLE } from '#compiler/releases/release-table.ts';
 import { addressRange } from '../report/address-range.ts';
 import type { ClusterSeen, Settings, StorageDisk } from '../starrocks/cluster-seen.ts';
+import { bytes } from '../world/gates.ts';
 import { plural } from '../world/plural.ts';
+import { placeOf } from '../world/row.ts';
 import { differingSettings, type SettingDiffers, worded } from './settings-differ.ts';
 
 /** Something that a person should know. */
@@ -93,19 +94,11 @@ function tablets({ tablets: seen }: ClusterSeen): Finding[] {
   ];
 }
 
-const UNITS = ['B', 'KB', 'MB', 'GB', 'TB', 'PB'];
-
-/** Reads StarRocks' own `56.439 GB`. */
-function bytes(text: string): number {
-  const [, number, unit = ''] = /^([\d.]+) ?([KMGTP]?B)$/.exec(text) ?? [];
-  return Number(number) * 1024 ** UNITS.indexOf(unit);
-}
-
 /** The limits from which StarRocks refuses loads; a disk must reach both. */
 function isBlocked({ used_percent, free }: StorageDisk, fe: Settings): boolean {
   const percent = Number(fe['storage_usage_hard_limit_percent'] ?? 95);
   const reserve = Number(fe['storage_usage_hard_limit_reserve_bytes'] ?? 100 * 1024 ** 3);
-  return used_percent >= percent && bytes(free) <= reserve;
+  return used_percent >= percent && (bytes(free) ?? Number.POSITIVE_INFINITY) <= reserve;
 }
 
 function disks({ backends, disks: seen, fe_settings }: ClusterSeen): Finding[] {
@@ -207,7 +200,7 @@ function settings({ frontends, backends, fe_settings, be_settings }: ClusterSeen
   const alive = ofBes === null ? [] : backends.filter(row => row.alive);
   const named = alive.map(row => {
     const alone = alive.filter(({ host }) => host === row.host).length === 1;
-    return [alone ? row.host : hostPort(row.host, row.heartbeat_port), row] as const;
+    return [alone ? row.host : placeOf(row), row] as const;
   });
   const bes = new Map(named.map(([name, { id }]) => [name, ofBes?.[id] ?? {}]));
   return [

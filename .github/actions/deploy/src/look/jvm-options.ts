@@ -4,6 +4,7 @@ import { secretProperties } from '#compiler/rules/secret-conf.ts';
 import { furtherOptions } from '../hand-made/conf-differences.ts';
 import type { RunningNode } from '../machine/machine-seen.ts';
 import { confValues, heapMib } from '../world/conf-values.ts';
+import { confOf } from './entry-source.ts';
 
 export interface JvmOptions {
   /** -Xmx in MiB; only the FE's counts. */
@@ -19,9 +20,10 @@ export interface JvmOptions {
  * @param release of StarRocks, whose image may have another Java than the machine
  * @returns null if the conf file could not be read
  */
-export function jvmOptions({ kind, conf, env, home }: RunningNode, release: string): JvmOptions | null {
-  if (conf === null) return null;
-  const found = confValues(conf, { ...env, STARROCKS_HOME: home });
+export function jvmOptions(node: RunningNode, release: string): JvmOptions | null {
+  const { kind, home } = node;
+  const found = confOf(node);
+  if (found === null) return null;
   const ours = kind === 'fe' ? confValues(feConf({}), { STARROCKS_HOME: home }) : new Map<string, string>();
   const further = furtherOptions(kind === 'fe' ? 'fe' : 'be', ours, found).filter(
     // The compiler opens these packages in every BE.

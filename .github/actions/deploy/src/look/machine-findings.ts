@@ -1,4 +1,5 @@
-import { META_FLOOR } from '../conditions/disks.ts';
+import { gb, META_FLOOR } from '../conditions/disks.ts';
+import { HUGE_PAGES } from '../conditions/kernel.ts';
 import type { MachineSeen, MachinesSeen, RunningNode } from '../machine/machine-seen.ts';
 import { addressRange } from '../report/address-range.ts';
 import type { Settings } from '../starrocks/cluster-seen.ts';
@@ -20,8 +21,8 @@ const metadataDisks = (reached: Reached): Finding[] =>
   reached.flatMap(([address, { nodes }]) =>
     nodes.flatMap(({ meta }) => {
       if (meta === null || meta.free >= 2 * META_FLOOR) return [];
-      const text = `The disk with the metadata of the FE on ${address} (${meta.path}) has ${(meta.free / 1e9).toFixed(1)} GB free.`;
-      const todo = `Below ${(META_FLOOR / 1e9).toFixed(1)} GB the FE stops.`;
+      const text = `The disk with the metadata of the FE on ${address} (${meta.path}) has ${gb(meta.free)} free.`;
+      const todo = `Below ${gb(META_FLOOR)} the FE stops.`;
       return [meta.free < META_FLOOR ? bad('meta-disk', text, todo) : warning('meta-disk', text, todo)];
     }),
   );
@@ -39,7 +40,7 @@ const KERNEL: readonly (readonly [code: string, is: (facts: Settings) => boolean
     'huge-pages',
     facts => facts['huge_pages']?.includes('[always]') === true,
     'Transparent huge pages are set to always',
-    'echo madvise | sudo tee /sys/kernel/mm/transparent_hugepage/enabled',
+    `echo madvise | sudo tee ${HUGE_PAGES}`,
   ],
   [
     'clock',

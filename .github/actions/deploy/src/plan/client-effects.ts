@@ -1,5 +1,6 @@
+import { takers } from '../world/gates.ts';
 import type { Operation } from '../world/operation.ts';
-import { type BeNode, computing, down, members, up, type View } from '../world/situation.ts';
+import { type BeNode, down, members, type View } from '../world/situation.ts';
 import { stoppedNodes } from '../world/step.ts';
 
 /** Returns one sentence for each thing that clients notice during these operations, or after them. */
@@ -7,9 +8,7 @@ export function clientEffects(v: View, operations: readonly Operation[]): string
   const stopped = stoppedNodes(operations);
   const cut = stoppedNodes(operations.filter(operation => !('graceful' in operation)));
   const frontends = members(v).filter(node => stopped.has(node.key) && !down(node));
-  const backends = v.backends.filter(
-    node => !computing(node) && up(node, v.memory) && node.row?.system_decommissioned === false,
-  );
+  const backends = takers(v, []);
   const all = machines(backends);
   const left = machines(backends.filter(node => !stopped.has(node.key)));
   const needed = v.desired.default_replication_num;

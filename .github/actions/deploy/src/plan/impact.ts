@@ -1,17 +1,8 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { capital } from '#compiler/diagnostics/capital.ts';
 import { majority, replicasAway } from '../world/gates.ts';
-import {
-  type BeNode,
-  convergeAll,
-  down,
-  drainedEmpty,
-  holders,
-  members,
-  up,
-  type View,
-  view,
-} from '../world/situation.ts';
+import { isVoter } from '../world/row.ts';
+import { type BeNode, down, drainedEmpty, holders, lookAt, members, up, type View } from '../world/situation.ts';
 import { stoppedNodes } from '../world/step.ts';
 import { clientEffects } from './client-effects.ts';
 import type { Plan, Wave } from './plan.ts';
@@ -37,9 +28,7 @@ export interface Impact {
 
 /** Returns one impact for each wave, in the world that the wave meets. */
 export const impacts = (desired: ClusterJson, { waves }: Pick<Plan, 'waves'>): Impact[] =>
-  waves.map(wave => during(view({ desired, world: wave.meets, request: convergeAll, memory: NOTHING }), wave));
-
-const NOTHING = { started: {}, unhealthy_before: null };
+  waves.map(wave => during(lookAt(desired, wave.meets), wave));
 
 function during(v: View, wave: Wave): Impact {
   const operations = wave.steps.flatMap(step => step.operations);
@@ -52,9 +41,7 @@ function during(v: View, wave: Wave): Impact {
   const gone = new Set(away.map(node => node.key));
   const clients = clientEffects(v, operations);
   if (v.rows === null) return { down: [...gone], quorum: null, replicas: null, next_failure: null, clients };
-  const voters = members(v).filter(
-    node => node.row !== null && node.row.role !== 'OBSERVER' && node.row.last_heartbeat !== null,
-  );
+  const voters = members(v).filter(node => node.row !== null && isVoter(node.row));
   const left = voters.filter(node => !gone.has(node.key) && up(node, v.memory)).length;
   const quorum = { up: left, needed: majority(voters.length), all: voters.length };
   const all = v.desired.default_replication_num;

@@ -54,7 +54,7 @@ import {
   stopChosen,
 } from '../rules/repair.ts';
 import { drainWhatIsInTheWay, restartAgain, restartWhileEnoughVote, rollOut } from '../rules/roll.ts';
-import { firstOf, later, type Rule } from '../rules/rule.ts';
+import { blockedBy, firstOf, later, type Rule } from '../rules/rule.ts';
 import { setVolume } from '../rules/shared-data.ts';
 import { startBackendsThatAreDown, startFrontendsThatAreDown } from '../rules/start-nodes.ts';
 import { awaitProxies, awaitTools, refreshIdle, removeTools, startTools } from '../rules/tools.ts';
@@ -175,11 +175,9 @@ const ORDERS: Readonly<Record<Intent, readonly Rule[]>> = {
 };
 
 function refuse(v: View): Next | null {
-  const problems = refusals(v);
-  return problems.length > 0 ? { kind: 'blocked', problems } : null;
+  return blockedBy(refusals(v));
 }
 
 function refuseUnsafe(v: View): Next | null {
-  const problems = unsafe(v);
-  return problems.length > 0 ? { kind: 'blocked', problems } : null;
+  return blockedBy(unsafe(v));
 }

@@ -65,15 +65,7 @@ export function unfold(
   desired: ClusterJson,
   world: World,
   request: Request,
-): {
-  readonly waves: readonly Wave[];
-  readonly problems: readonly Problem[];
-  readonly waiting: readonly Postponed[];
-  readonly open: boolean;
-  readonly draining: boolean;
-  readonly waits: boolean;
-  readonly end: World;
-} {
+): Omit<Plan, 'digest' | 'hosts'> & { readonly open: boolean } {
   const waves: Wave[] = [];
   const memory = firstMemory(world);
   let problems: readonly Problem[] = [];

@@ -1,5 +1,5 @@
 import type { Problem } from '../error.ts';
-import { holds } from '../world/gates.ts';
+import { allHold } from '../world/gates.ts';
 import type { View } from '../world/situation.ts';
 import { type Step, stepTitle } from '../world/step.ts';
 
@@ -18,8 +18,8 @@ export function refuseStep(step: Step, v: View, locked: ReadonlySet<string>): Pr
     message,
     hint,
   });
-  const reason = step.gates.map(gate => holds(gate, v)).find(found => found !== null);
-  if (reason !== undefined)
+  const reason = allHold(step.gates, v);
+  if (reason !== null)
     return refuse(
       'E_GATE',
       `The step "${title}" was not started: ${reason}.`,

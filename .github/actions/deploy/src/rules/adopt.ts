@@ -1,10 +1,11 @@
 import type { Problem } from '../error.ts';
-import { computes } from '../world/place.ts';
+import { dataOf } from '../world/data-moves.ts';
+import { computes, shownPorts } from '../world/place.ts';
 import type { Node, View } from '../world/situation.ts';
 import { reachable } from '../world/situation.ts';
 import type { Next } from '../world/step.ts';
 import type { HandMade } from '../world/world.ts';
-import { step, wave } from './rule.ts';
+import { blockedBy, step, wave } from './rule.ts';
 
 interface Found {
   readonly node: Node;
@@ -17,11 +18,19 @@ const found = (v: View): Found[] =>
     return !reachable(node) || hand === undefined || node.container !== null ? [] : [{ node, hand }];
   });
 
+const notAdopted = (host: string, message: string, hint: string): Problem => ({
+  code: 'E_ADOPT',
+  host,
+  step: 'adopt',
+  message,
+  hint,
+});
+
 /** Everything that our container would do differently from the running one, one clause each. */
 function differences(v: View, { node, hand }: Found): string[] {
   const { service, row } = node;
   const rows = v.rows?.frontends[0];
-  const data = service.folders.filter(folder => folder.use === 'meta' || folder.use === 'storage');
+  const data = dataOf(service);
   const id =
     service.kind === 'fe'
       ? (node.machine?.fe.cluster_id ?? null)
@@ -62,16 +71,10 @@ function otherData(wanted: readonly string[], found: readonly (string | null)[])
 
 /** The row shows which ports the running BE really uses. */
 function portsOf({ service, row }: Node): string[] {
-  if (row === null || service.kind === 'fe') return [];
-  if (!('be_port' in row)) return [];
-  const pairs = [
-    ['be_port', row.be_port, service.ports.be_port],
-    ['be_http_port', row.http_port, service.ports.be_http_port],
-    ['brpc_port', row.brpc_port, service.ports.brpc_port],
-  ] as const;
-  return pairs
-    .filter(([, is, wanted]) => is !== wanted)
-    .map(([name, is, wanted]) => `${name} is ${is} instead of ${wanted}`);
+  if (row === null || service.kind === 'fe' || !('be_port' in row)) return [];
+  return shownPorts(service, row)
+    .filter(([, wanted, is]) => is !== wanted)
+    .map(([name, wanted, is]) => `${name} is ${is} instead of ${wanted}`);
 }
 
 /** Services on an unreachable machine may differ, so nobody can adopt them. */
@@ -79,13 +82,13 @@ function unseen(v: View): Problem[] {
   const nodes = [...v.frontends, ...v.backends].filter(
     node => node.selected && node.machine === null && !node.host.maintenance,
   );
-  return [...new Set(nodes.map(node => node.host.address))].map(host => ({
-    code: 'E_ADOPT',
-    host,
-    step: 'adopt',
-    message: `${host} did not answer, so its services cannot be compared with cluster.yaml.`,
-    hint: 'Make the machine reachable and adopt again. Nothing was changed.',
-  }));
+  return [...new Set(nodes.map(node => node.host.address))].map(host =>
+    notAdopted(
+      host,
+      `${host} did not answer, so its services cannot be compared with cluster.yaml.`,
+      'Make the machine reachable and adopt again. Nothing was changed.',
+    ),
+  );
 }
 
 /** Compose would start a second container beside one whose name is not the service's name. */
@@ -96,13 +99,13 @@ function misnamed(v: View): Problem[] {
   return [...machines].flatMap(([host, machine]) =>
     (machine?.strangers ?? [])
       .filter(stranger => !machine?.by_hand.some(hand => stranger.startsWith(`the container ${hand.service} `)))
-      .map(stranger => ({
-        code: 'E_ADOPT',
-        host,
-        step: 'adopt',
-        message: `StarRocks on ${host} cannot be adopted as it runs now: ${stranger}.`,
-        hint: 'Rename the container to its service (`docker rename OLD starrocks-fe`, `starrocks-be`, `starrocks-be-1` …, `starrocks-cn`) and adopt again. If StarRocks runs without a container, `npm run look -- ADDRESS` lists the steps that bring it over.',
-      })),
+      .map(stranger =>
+        notAdopted(
+          host,
+          `StarRocks on ${host} cannot be adopted as it runs now: ${stranger}.`,
+          'Rename the container to its service (`docker rename OLD starrocks-fe`, `starrocks-be`, `starrocks-be-1` …, `starrocks-cn`) and adopt again. If StarRocks runs without a container, `npm run look -- ADDRESS` lists the steps that bring it over.',
+        ),
+      ),
   );
 }
 
@@ -112,37 +115,23 @@ export function refuseDifferent(v: View): Next | null {
   if (away.length > 0) return { kind: 'blocked', problems: away };
   const strange = misnamed(v);
   if (strange.length > 0) return { kind: 'blocked', problems: strange };
-  if (found(v).length > 0 && v.rows === null) {
-    const [first] = found(v);
-    return {
-      kind: 'blocked',
-      problems: [
-        {
-          code: 'E_ADOPT',
-          host: first?.node.host.address ?? null,
-          step: 'adopt',
-          message: 'No FE answers, so the cluster that these containers belong to is unknown.',
-          hint: 'Start the cluster the usual way, check that root can log in, and adopt again.',
-        },
-      ],
-    };
+  const [first] = found(v);
+  if (first !== undefined && v.rows === null) {
+    const message = 'No FE answers, so the cluster that these containers belong to is unknown.';
+    const hint = 'Start the cluster the usual way, check that root can log in, and adopt again.';
+    return blockedBy([notAdopted(first.node.host.address, message, hint)]);
   }
   const problems = found(v).flatMap(one => {
     const differ = differences(v, one);
     if (differ.length === 0) return [];
-    const { node } = one;
-    return [
-      {
-        code: 'E_ADOPT' as const,
-        host: node.host.address,
-        step: 'adopt',
-        message: `${node.service.name} on ${node.host.address} differs from cluster.yaml: ${differ.join('; ')}.`,
-        hint: 'Change cluster.yaml to match the machine, run `npm run compile`, and adopt again. Nothing was changed.',
-      },
-    ];
+    const { host, service } = one.node;
+    return notAdopted(
+      host.address,
+      `${service.name} on ${host.address} differs from cluster.yaml: ${differ.join('; ')}.`,
+      'Change cluster.yaml to match the machine, run `npm run compile`, and adopt again. Nothing was changed.',
+    );
   });
-  if (problems.length > 0) return { kind: 'blocked', problems };
-  return null;
+  return blockedBy(problems);
 }
 
 /** Adopts without a restart. The next change of a service replaces its container on the same data. */

@@ -19,7 +19,7 @@ export function awaitFrontends(v: View): Next | null {
   const coming = v.frontends.filter(
     node => reachable(node) && keptRunning(node) && awaited(v, node) && !up(node, v.memory),
   );
-  return awaitNodes(coming, 'starrocks-fe', v.desired.timeouts.fe_ready);
+  return awaitReady(v, coming);
 }
 
 /** Nothing is left to do for the node except to wait. */
@@ -60,6 +60,5 @@ export function awaitRegistered(v: View): Next | null {
 
 export function awaitBackends(v: View): Next | null {
   const coming = ailingBackends(v).filter(node => reachable(node) && keptRunning(node) && awaited(v, node));
-  const [first] = coming;
-  return first === undefined ? null : awaitNodes(coming, first.service.name, v.desired.timeouts.be_ready);
+  return awaitReady(v, coming);
 }

@@ -3,12 +3,14 @@ import type { Problem } from '../error.ts';
 import { copyAt, type DataMove, movesOf } from '../world/data-moves.ts';
 import { leftBehind, servicesOf } from '../world/place.ts';
 import type { Request } from '../world/situation.ts';
+import { choosesService } from '../world/situation.ts';
 import type { HostWorld } from '../world/world.ts';
+import { refusal } from './rule.ts';
 
 /** Returns one problem for each data folder of the machine that cluster.yaml changes, and that no deploy can move. */
 export const dataThatStays = (host: CompiledHost, machine: HostWorld, request: Request): Problem[] =>
   servicesOf(host)
-    .filter(({ name }) => request.service === null || request.service === name)
+    .filter(({ name }) => choosesService(request, name))
     .flatMap(service => [
       ...movesOf(service, machine).flatMap(move => {
         const why = whyItStays(host, machine, service, move);
@@ -34,13 +36,7 @@ const problemOf = (
   folder: string,
   reason: string,
   hint: string,
-): Problem => ({
-  code: 'E_DATA_MOVED',
-  host: address,
-  step: 'plan',
-  message: `${name} on ${address} keeps data in ${folder}, but ${reason}.`,
-  hint,
-});
+): Problem => refusal('E_DATA_MOVED', address, `${name} on ${address} keeps data in ${folder}, but ${reason}.`, hint);
 
 /** Returns why the data cannot move there by itself, and what to write instead; null if it can. */
 function whyItStays(

@@ -1,5 +1,5 @@
 import { memoize } from '../world/memoize.ts';
-import { type View, view } from '../world/situation.ts';
+import { choosesHost, type View, view } from '../world/situation.ts';
 import { ofSingleMachines } from './refusals.ts';
 
 /** Returns the view of a deploy that leaves alone all machines with a problem of their own, as if nobody had chosen them. */
@@ -8,6 +8,6 @@ export const withoutHeldMachines = memoize((v: View): View => {
   if (held.size === 0) return v;
   const { desired, world, request, memory } = v;
   const all = [...desired.hosts, ...world.leaving].map(({ address }) => address);
-  const hosts = all.filter(address => !held.has(address) && (request.hosts?.has(address) ?? true));
+  const hosts = all.filter(address => !held.has(address) && choosesHost(request, address));
   return view({ desired, world, memory, request: { ...request, hosts: new Set(hosts) } });
 });

@@ -2,6 +2,7 @@ import { awaitsCopy } from '../world/data-moves.ts';
 import type { Gate } from '../world/gates.ts';
 import { holds } from '../world/gates.ts';
 import type { Operation } from '../world/operation.ts';
+import { statementOn } from '../world/operation.ts';
 import type { BeNode, FeNode, View } from '../world/situation.ts';
 import {
   arriving,
@@ -12,6 +13,7 @@ import {
   members,
   peersFor,
   reachable,
+  roleDiffers,
   running,
   storageIsLost,
   unfinished,
@@ -19,7 +21,6 @@ import {
 import type { Next, Step } from '../world/step.ts';
 import { namedOtherwise } from '../world/world.ts';
 import { awaitNodes } from './await.ts';
-import { roleDiffers } from './leave.ts';
 import { peersDiffer } from './live.ts';
 import { activate, activations, addBackend, asBefore, blocked, step, stop, wave } from './rule.ts';
 import { awaitsRelease, needsJoin, tooEarly } from './start-nodes.ts';
@@ -69,14 +70,8 @@ export function registerFrontends(v: View): Next | null {
   );
 }
 
-const addFrontend = (node: FeNode): Operation => ({
-  kind: 'sql',
-  statement: {
-    kind: node.service.role === 'observer' ? 'addObserver' : 'addFollower',
-    host: node.host.address,
-    port: node.service.ports.edit_log_port,
-  },
-});
+const addFrontend = (node: FeNode): Operation =>
+  statementOn(node, node.service.role === 'observer' ? 'addObserver' : 'addFollower');
 
 /** Whether tables may exist. In a cluster that holds data, nothing starts earlier than necessary. */
 const holdsData = ({ rows }: View): boolean =>

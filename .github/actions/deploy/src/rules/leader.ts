@@ -5,7 +5,7 @@ import type { FeNode, View } from '../world/situation.ts';
 import { arriving, current, keptRunning, reachable, running } from '../world/situation.ts';
 import type { Next } from '../world/step.ts';
 import { asideStep } from './join.ts';
-import { activate, activations, blocked, machineStep, step, wave } from './rule.ts';
+import { activate, activations, blocked, blockedBy, machineStep, refusal, step, wave } from './rule.ts';
 import { tried } from './shared-data.ts';
 import { canBeStarted, startAsBefore, whyDown } from './start-nodes.ts';
 import { balanceIsHeld, versionDiffers } from './upgrade.ts';
@@ -125,20 +125,11 @@ export function awaitLeader(v: View): Next | null {
       limit_seconds: v.desired.timeouts.fe_ready,
     };
   }
-  return {
-    kind: 'blocked',
-    problems: [
-      {
-        code: 'E_NO_LEADER',
-        host: null,
-        step: 'plan',
-        message: `No FE of ${v.desired.cluster} answers, and none can be started: ${why}.`,
-        hint: somethingUnseen(v)
-          ? 'Make every machine reachable, then run this again.'
-          : 'Restore the FE metadata. If a majority has lost it for good, follow StarRocks’ metadata recovery by hand.',
-      },
-    ],
-  };
+  const message = `No FE of ${v.desired.cluster} answers, and none can be started: ${why}.`;
+  const hint = somethingUnseen(v)
+    ? 'Make every machine reachable, then run this again.'
+    : 'Restore the FE metadata. If a majority has lost it for good, follow StarRocks’ metadata recovery by hand.';
+  return blockedBy([refusal('E_NO_LEADER', null, message, hint)]);
 }
 
 export function setRootPassword(v: View): Next | null {

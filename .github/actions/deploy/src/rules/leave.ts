@@ -1,20 +1,24 @@
+import { dataOf } from '../world/data-moves.ts';
 import type { Gate } from '../world/gates.ts';
 import { holds } from '../world/gates.ts';
 import { gracefully } from '../world/graceful-exit.ts';
 import type { Operation } from '../world/operation.ts';
+import { statementOn } from '../world/operation.ts';
 import type { BeNode, FeNode, Node, View } from '../world/situation.ts';
 import {
   ailingBackends,
   computing,
   down,
   drainedEmpty,
+  isFrontend,
   reachable,
+  roleDiffers,
   running,
   stale,
   storageIsLost,
 } from '../world/situation.ts';
 import type { Next, Step } from '../world/step.ts';
-import { later, notYet, notYetAny, problemAt, removeContainer, step, stop, wave } from './rule.ts';
+import { later, notYet, notYetAny, problemAt, removeContainer, step, stop, stopRank, wave } from './rule.ts';
 import { keptByTables } from './wide-tables.ts';
 
 /*
@@ -29,11 +33,9 @@ const registered = (node: Node): boolean => node.selected && node.row !== null;
 
 /** Removes one FE at a time, the leader last: stops it, checks the quorum, and drops it. */
 export function removeFrontends(v: View): Next | null {
-  const leader = v.rows?.leader;
-  const rank = (node: FeNode) => (node.row?.role === 'OBSERVER' ? 0 : node.host.address === leader ? 2 : 1);
   const [first] = v.leavingFrontends
     .filter(registered)
-    .toSorted((a, b) => Number(stands(b)) - Number(stands(a)) || rank(a) - rank(b));
+    .toSorted((a, b) => Number(stands(b)) - Number(stands(a)) || stopRank(v, a) - stopRank(v, b));
   if (first === undefined) return null;
   const decision = stands(first) ? dropFrontend(v, first) : stopFrontend(v, first);
   const [unreached] = v.leavingFrontends.filter(node => registered(node) && node.machine === null && !stands(node));
@@ -50,8 +52,8 @@ export function removeDeadFrontends(v: View): Next | null {
 /** A refusal or a wait is left to the later rule for all leaving nodes. */
 const ifItMay = (decision: Next | null): Next | null => (decision?.kind === 'wave' ? decision : null);
 
-/** The FE is down, or its machine is unreachable and the leader sees it dead. */
-const stands = (node: FeNode): boolean => (node.machine === null ? node.row?.alive === false : down(node));
+/** The node is down, or its machine is unreachable and the leader sees it dead. */
+const stands = (node: Node): boolean => (node.machine === null ? node.row?.alive === false : down(node));
 
 function stopFrontend(v: View, node: FeNode): Next | null {
   if (node.machine === null) {
@@ -86,18 +88,12 @@ function clearFrontend(node: FeNode, reason: string): Operation[] {
   return [stop(node), { kind: 'asideMetadata', host: node.host.address, reason }, removeContainer(node)];
 }
 
-const dropStatement = (node: FeNode): Operation => ({
-  kind: 'sql',
-  statement: {
-    kind: node.row?.role === 'OBSERVER' ? 'dropObserver' : 'dropFollower',
-    host: node.host.address,
-    port: node.service.ports.edit_log_port,
-  },
-});
+const dropStatement = (node: FeNode): Operation =>
+  statementOn(node, node.row?.role === 'OBSERVER' ? 'dropObserver' : 'dropFollower');
 
 /** A dead BE blocks every restart until other BEs have its replicas, so it leaves first. */
 export function leaveDeadBackends(v: View): Next | null {
-  const dead = v.leavingBackends.filter(node => (node.machine === null ? node.row?.alive === false : down(node)));
+  const dead = v.leavingBackends.filter(stands);
   return removeDrained(v, dead) ?? ifItMay(drain(v, dead));
 }
 
@@ -123,7 +119,7 @@ function drain(v: View, nodes: readonly BeNode[]): Next | null {
         node,
         'drain',
         UNNAMED,
-        [...noteDrain(node, node.row?.tablet_num ?? null), decommission(node, 'decommissionBackend')],
+        [...noteDrain(node, node.row?.tablet_num ?? null), statementOn(node, 'decommissionBackend')],
         [gate],
       ),
     ),
@@ -132,11 +128,6 @@ function drain(v: View, nodes: readonly BeNode[]): Next | null {
 
 const noteDrain = (node: BeNode, tablets: number | null): Operation[] =>
   node.machine === null ? [] : [{ kind: 'writeDrain', host: node.host.address, service: node.service.name, tablets }];
-
-const decommission = (node: BeNode, kind: 'decommissionBackend' | 'cancelDecommission'): Operation => ({
-  kind: 'sql',
-  statement: { kind, host: node.host.address, port: node.service.ports.heartbeat_service_port },
-});
 
 /**
  * Keeps the tablets on BEs that cluster.yaml names (again). The drain goes on if the machine is unreachable, because
@@ -151,7 +142,7 @@ export function cancelDrains(v: View): Next | null {
     back.map(node =>
       step(node, 'undrain', 'it is in cluster.yaml', [
         ...noteDrain(node, null),
-        decommission(node, 'cancelDecommission'),
+        statementOn(node, 'cancelDecommission'),
       ]),
     ),
   );
@@ -175,8 +166,7 @@ function clearBackend(node: BeNode): Operation[] {
   if (node.machine === null) return [];
   const { address: host } = node.host;
   const service = node.service.name;
-  const data = node.service.folders.filter(({ use }) => use === 'storage' && !computing(node));
-  const folders = data.map(folder => folder.host);
+  const folders = dataOf(node.service).map(folder => folder.host);
   return [stop(node), removeContainer(node), { kind: 'retire', host, service, folders }];
 }
 
@@ -201,14 +191,7 @@ export function replaceLostBackends(v: View): Next | null {
   );
 }
 
-const dropBackend = ({ host, service }: BeNode): Operation => ({
-  kind: 'sql',
-  statement: {
-    kind: service.index === 'cn' ? 'dropComputeNode' : 'dropBackend',
-    host: host.address,
-    port: service.ports.heartbeat_service_port,
-  },
-});
+const dropBackend = (node: BeNode): Operation => statementOn(node, computing(node) ? 'dropComputeNode' : 'dropBackend');
 
 /** Removes containers whose rows somebody dropped by hand. */
 export function removeLeftovers(v: View): Next | null {
@@ -224,8 +207,6 @@ export function removeLeftovers(v: View): Next | null {
     }),
   );
 }
-
-const isFrontend = (node: FeNode | BeNode): node is FeNode => node.service.kind === 'fe';
 
 /** This is the last rule, because a drain may take days and nothing else may wait for it. */
 export const awaitDrains = (v: View): Next | null =>
@@ -245,10 +226,6 @@ export function untilEmpty(v: View, draining: readonly BeNode[]): Next | null {
     days: true,
   };
 }
-
-/** Whether the FE is registered with another role than cluster.yaml declares. */
-export const roleDiffers = (node: FeNode): boolean =>
-  node.row !== null && (node.row.role === 'OBSERVER') !== (node.service.role === 'observer');
 
 /**
  * An FE exits if it starts with another role than its metadata has (seen on a real FE), so it must leave the cluster

@@ -2,24 +2,31 @@ import { APP_ENV } from '#compiler/contract/app-env.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { memoize } from '../world/memoize.ts';
 import type { Operation } from '../world/operation.ts';
-import { isIdle } from '../world/place.ts';
+import { identityOf, isIdle } from '../world/place.ts';
 import type { Node, View } from '../world/situation.ts';
-import { computing, current, peersFor, reachable, staleFiles, up } from '../world/situation.ts';
+import {
+  chosenMachines,
+  computing,
+  current,
+  peersFor,
+  reachable,
+  roleDiffers,
+  staleFiles,
+  up,
+} from '../world/situation.ts';
 import type { Next, Step } from '../world/step.ts';
 import { type Container, type HostWorld, locationOf } from '../world/world.ts';
-import { roleDiffers } from './leave.ts';
 import { machineStep, seen, step, wave, whatDiffers } from './rule.ts';
 import { balanceIsHeld, versionChange } from './upgrade.ts';
 
 /** Sets the labels of BEs, and clears those that have left cluster.yaml. */
 export function setLocations(v: View): Next | null {
   const steps = v.backends.flatMap((node): Step[] => {
-    const { host, service, row } = node;
+    const { host, row } = node;
     const location = locationOf(v.world, host);
     if (!node.selected || computing(node) || row === null || location === null || row.location === location) return [];
     const reason = location === '' ? `cluster.yaml no longer names ${row.location}` : `its location is ${location}`;
-    const port = service.ports.heartbeat_service_port;
-    const statement = { kind: 'setLocation', host: host.address, port, location } as const;
+    const statement = { kind: 'setLocation', ...identityOf(node), location } as const;
     return [step(node, 'label', reason, [{ kind: 'sql', statement }])];
   });
   return wave('set location labels', steps);
@@ -31,21 +38,20 @@ export function setSettings(v: View): Next | null {
   if (versionChange(v) !== null || balanceIsHeld(v)) return null;
   const isForAll = v.frontends.every(({ selected, host }) => selected || host.maintenance);
   const steps = [...v.frontends, ...v.backends].flatMap((node): Step[] => {
-    const { host, service, container, row } = node;
+    const { service, container, row } = node;
     const change = v.world.live_changes?.[node.key];
     if (!reachable(node) || !up(node, v.memory) || container === null || row === null) return [];
     if (current(node) && !isChanging(container)) return [];
     if (change?.from !== container.digest || change.to !== service.digest) return [];
     if (container.declines === service.digest) return [];
     if (service.kind === 'fe' ? !isForAll : !mayUpdate(v, row)) return [];
-    const port = service.kind === 'fe' ? service.ports.edit_log_port : service.ports.heartbeat_service_port;
     const { path, settings, to: digest } = change;
     const process = { ...seen(node), started_at: container.started_at };
     const announce = { kind: 'announce', ...process, settings: Object.keys(settings) } as const;
     const statement = {
       kind: 'setSettings',
       service: service.name,
-      node: { host: host.address, port },
+      node: identityOf(node),
       settings,
       ...{ expects: container.digest, digest },
     } as const;
@@ -68,12 +74,10 @@ const mayUpdate = ({ desired }: View, { raw }: NonNullable<Node['row']>): boolea
 
 /** Replaces files whose change needs no restart, such as identity keys and app.env. */
 export function refreshFiles(v: View): Next | null {
-  const steps = v.desired.hosts.flatMap((host): Step[] => {
-    const answer = v.world.hosts[host.address];
-    const selected = !host.maintenance && (v.request.hosts === null || v.request.hosts.has(host.address));
+  const steps = chosenMachines(v).flatMap(({ host, machine }): Step[] => {
     // `refreshIdle` uploads the files of a machine without nodes first.
-    if (!selected || answer?.known !== true || isIdle(host)) return [];
-    return refreshStep(host, staleUnderNobody(v, host, answer.value), unready(v).has(host.address));
+    if (isIdle(host)) return [];
+    return refreshStep(host, staleUnderNobody(v, host, machine), unready(v).has(host.address));
   });
   return wave('refresh files without a restart', steps);
 }

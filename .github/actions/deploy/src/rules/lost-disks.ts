@@ -1,5 +1,5 @@
 import type { Problem } from '../error.ts';
-import { holds } from '../world/gates.ts';
+import { allHold } from '../world/gates.ts';
 import { gatesOf, type Operation } from '../world/operation.ts';
 import {
   ailingBackends,
@@ -11,7 +11,7 @@ import {
   type View,
 } from '../world/situation.ts';
 import type { Next } from '../world/step.ts';
-import { step, stop, wave } from './rule.ts';
+import { problemAt, step, stop, wave } from './rule.ts';
 
 /*
  * A BE whose storage folder had data and is empty now does not start by itself, because the disk may only be unmounted.
@@ -31,10 +31,7 @@ const forget = (node: BeNode): Operation => ({
 });
 
 /** Returns why the BE cannot do without its lost disks; null if it can. */
-const whyNot = (v: View, node: BeNode): string | null =>
-  gatesOf([forget(node)])
-    .map(gate => holds(gate, v))
-    .find(reason => reason !== null) ?? null;
+const whyNot = (v: View, node: BeNode): string | null => allHold(gatesOf([forget(node)]), v);
 
 /** One BE at a time: the next one must not lose the replicas from which the first one is repaired. */
 export function giveUpLostDisks(v: View): Next | null {
@@ -52,16 +49,22 @@ export function giveUpLostDisks(v: View): Next | null {
 export function missedDisks(v: View): Problem[] {
   const lost = candidates(v);
   if (lost.length === 0 || lost.some(node => whyNot(v, node) === null)) return [];
-  const others = [...v.frontends, ...v.backends.filter(node => !lost.includes(node))];
-  if (others.some(node => reachable(node) && (down(node) || node.unheard))) return [];
-  return lost.map(node => ({
-    code: 'E_DISK_LOST',
-    host: node.host.address,
-    step: 'plan',
-    message: `${node.service.name} on ${node.host.address} had data in ${foldersOf(node).join(' and ')}, which is empty now, and cannot start without it: ${whyNot(v, node)}.`,
-    hint: `If a disk is not mounted, mount it and deploy again. If its data is lost for good, write \`disks_lost: true\` at ${node.host.address} in cluster.yaml and deploy: the BE starts without that data, and StarRocks copies what other BEs have.`,
-  }));
+  if (othersComeFirst(v, lost)) return [];
+  return lost.map(node =>
+    problemAt(
+      node,
+      'E_DISK_LOST',
+      `${node.service.name} on ${node.host.address} had data in ${foldersOf(node).join(' and ')}, which is empty now, and cannot start without it: ${whyNot(v, node)}.`,
+      `If a disk is not mounted, mount it and deploy again. If its data is lost for good, write \`disks_lost: true\` at ${node.host.address} in cluster.yaml and deploy: the BE starts without that data, and StarRocks copies what other BEs have.`,
+    ),
+  );
 }
+
+/** Whether a node besides these BEs has yet to come up. Until then, nobody can tell who else has their tablets. */
+export const othersComeFirst = (v: View, lost: readonly BeNode[]): boolean =>
+  [...v.frontends, ...v.backends.filter(node => !lost.includes(node))].some(
+    node => reachable(node) && (down(node) || node.unheard),
+  );
 
 /** A machine that only remembers its cluster does not say which folders had data: all of them are empty then. */
 const foldersOf = ({ machine, service }: BeNode): string[] =>

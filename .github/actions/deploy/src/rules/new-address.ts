@@ -1,9 +1,7 @@
-import { hostPort } from '#compiler/contract/address.ts';
 import type { Problem } from '../error.ts';
 import { majority } from '../world/gates.ts';
 import {
   formerAddress,
-  isBackend,
   isHeard,
   keepsData,
   mayBeOneOf,
@@ -11,7 +9,8 @@ import {
   movedNodes,
   staysBehind,
 } from '../world/moved-machines.ts';
-import { reachable, type View } from '../world/situation.ts';
+import { placeOf, renameText } from '../world/row.ts';
+import { isFrontend, reachable, type View } from '../world/situation.ts';
 import type { Next } from '../world/step.ts';
 import { problemAt, step, wave } from './rule.ts';
 
@@ -75,7 +74,7 @@ const withOtherPorts = (v: View): Problem[] =>
 /** StarRocks is told an address, and no port. So it might take the BE that stays for the one that goes. */
 const withoutTheOthers = (v: View): Problem[] =>
   movedNodes(v).flatMap(({ node, row }) => {
-    const others = isBackend(node) && reachable(node) && keepsData(v, node) ? staysBehind(v, row.host) : [];
+    const others = !isFrontend(node) && reachable(node) && keepsData(v, node) ? staysBehind(v, row.host) : [];
     if (others.length === 0) return [];
     const ports = others.map(one => one.heartbeat_port).join(' and ');
     return problemAt(
@@ -93,8 +92,8 @@ const unknownBefore = (v: View): Problem[] =>
     return problemAt(
       node,
       'E_ADDRESS_MOVED',
-      `${node.service.name} on ${node.host.address} has tablets and is not registered. It may be the BE ${hostPort(row.host, row.heartbeat_port)}, which is dead.`,
-      `If it is, run \`ALTER SYSTEM MODIFY BACKEND HOST "${row.host}" TO "NAME"\`, with a host name that all machines know for ${node.host.address}, and deploy again: it keeps its tablets. If not, move its data folder to a safe place.`,
+      `${node.service.name} on ${node.host.address} has tablets and is not registered. It may be the BE ${placeOf(row)}, which is dead.`,
+      `If it is, run \`${renameText('BACKEND', row.host, 'NAME')}\`, with a host name that all machines know for ${node.host.address}, and deploy again: it keeps its tablets. If not, move its data folder to a safe place.`,
     );
   });
 

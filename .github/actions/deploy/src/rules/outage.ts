@@ -1,6 +1,15 @@
 import { majority, replicasAway } from '../world/gates.ts';
 import { memoize } from '../world/memoize.ts';
-import { type BeNode, computing, down, drainedEmpty, type FeNode, type Node, type View } from '../world/situation.ts';
+import {
+  type BeNode,
+  computing,
+  down,
+  drainedEmpty,
+  type FeNode,
+  isFrontend,
+  type Node,
+  type View,
+} from '../world/situation.ts';
 import { later, problemAt, type Rule } from './rule.ts';
 
 /*
@@ -12,13 +21,14 @@ import { later, problemAt, type Rule } from './rule.ts';
 export const outageOf = (v: View, node: FeNode | BeNode): string | null =>
   isFrontend(node) ? outageOfFrontend(v, node) : outageOfBackend(v, node);
 
-const isFrontend = (node: FeNode | BeNode): node is FeNode => node.service.kind === 'fe';
+export const WHOLE_CLUSTER = 'the whole cluster: without this FE no majority of followers remains';
+
+export const dataOn = (nodes: readonly BeNode[], replicas: number): string =>
+  `the data on ${nodes.map(node => node.key).join(', ')}: too few replicas of each tablet (${replicas})`;
 
 function outageOfFrontend(v: View, { service }: FeNode): string | null {
   const followers = v.rows?.frontends.filter(row => row.role !== 'OBSERVER').length ?? 0;
-  return service.role === 'follower' && followers - 1 < majority(followers)
-    ? 'the whole cluster: without this FE no majority of followers remains'
-    : null;
+  return service.role === 'follower' && followers - 1 < majority(followers) ? WHOLE_CLUSTER : null;
 }
 
 function outageOfBackend(v: View, node: BeNode): string | null {
@@ -27,9 +37,7 @@ function outageOfBackend(v: View, node: BeNode): string | null {
     return alone ? 'all data: no other compute node can read it' : null;
   }
   const replicas = v.desired.default_replication_num;
-  return replicasAway(replicas) === 0 && !drainedEmpty(node)
-    ? `the data on ${node.key}: too few replicas of each tablet (${replicas})`
-    : null;
+  return replicasAway(replicas) === 0 && !drainedEmpty(node) ? dataOn([node], replicas) : null;
 }
 
 /**

@@ -4,7 +4,7 @@ import { current, reachable, running, staleFiles } from '../world/situation.ts';
 import type { Next, Step } from '../world/step.ts';
 import type { HostWorld } from '../world/world.ts';
 import { staleUnderNobody } from './live.ts';
-import { wave } from './rule.ts';
+import { machineStep, pull, stage, wave } from './rule.ts';
 import { keepsDefinition } from './upgrade.ts';
 
 /** Uploads files and pulls images everywhere before the first node stops, so that a failure takes no service down. */
@@ -22,35 +22,12 @@ export function prepare(v: View): Next | null {
     const images = [...new Set(starting.map(node => node.service.image))].filter(image => !machine.images[image]);
     const upload = nodes.some(node => needsUpload(v, node, machine));
     if (images.length === 0 && !upload) return [];
-    return [
-      {
-        action: 'prepare',
-        host: host.address,
-        service: null,
-        reason: [
-          ...(upload ? [stale.length === 1 ? '1 file differs' : `${stale.length} files differ`] : []),
-          ...images.map(image => `${image} is missing`),
-        ].join(', '),
-        operations: [
-          ...(upload
-            ? [
-                {
-                  kind: 'stage' as const,
-                  host: host.address,
-                  digest: host.digest,
-                },
-              ]
-            : []),
-          ...images.map(image => ({
-            kind: 'pull' as const,
-            host: host.address,
-            image,
-          })),
-        ],
-        gates: [],
-        outage: null,
-      },
+    const reasons = [
+      ...(upload ? [stale.length === 1 ? '1 file differs' : `${stale.length} files differ`] : []),
+      ...images.map(image => `${image} is missing`),
     ];
+    const operations = [...(upload ? [stage(host)] : []), ...images.map(image => pull(host, image))];
+    return [machineStep(host.address, 'prepare', reasons.join(', '), operations)];
   });
   return wave('upload the files and pull the images', steps);
 }

@@ -1,9 +1,11 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
-import { electing, type Gate, holds, majority, replicasAway } from '../world/gates.ts';
+import { allHold, electing, type Gate, majority, replicasAway } from '../world/gates.ts';
 import { gracefully } from '../world/graceful-exit.ts';
+import type { Reached } from '../world/situation.ts';
 import {
   type BeNode,
+  chosenMachines,
   computing,
   diskIsLost,
   down,
@@ -18,59 +20,36 @@ import {
   type View,
 } from '../world/situation.ts';
 import type { Next, Step } from '../world/step.ts';
-import type { HostWorld } from '../world/world.ts';
+import { dataOn, OUTAGE_HINT, WHOLE_CLUSTER } from './outage.ts';
 import { startStep } from './repair.ts';
-import { blocked, machineStep, notYet, stop, wave } from './rule.ts';
+import { blocked, blockedBy, machineStep, notYet, refusal, stop, wave } from './rule.ts';
 import { needsJoin } from './start-nodes.ts';
-
-/** A machine that this run may reboot. */
-interface Machine {
-  readonly host: CompiledHost;
-  readonly machine: HostWorld;
-}
-
-function machines(v: View): Machine[] {
-  return v.desired.hosts.flatMap(host => {
-    const machine = v.machines.get(host.address);
-    const chosen = !host.maintenance && (v.request.hosts?.has(host.address) ?? true);
-    return machine === undefined || !chosen ? [] : [{ host, machine }];
-  });
-}
-
-const problem = (code: Problem['code'], host: string, message: string, hint: string): Problem => ({
-  code,
-  host,
-  step: 'plan',
-  message,
-  hint,
-});
 
 /** Whether an earlier run was killed before it had rebooted all its machines. */
 const wasCutOff = (v: View): boolean =>
-  machines(v).some(({ machine }) => machine.reboot === 'due' || machine.reboot === 'back');
+  chosenMachines(v).some(({ machine }) => machine.reboot === 'due' || machine.reboot === 'back');
 
 /** The machines that this run has still to reboot. */
-function toReboot(v: View): Machine[] {
-  const all = machines(v);
+function toReboot(v: View): Reached[] {
+  const all = chosenMachines(v);
   if (v.memory.rebooting !== undefined) return all.filter(({ machine }) => machine.reboot === 'due');
   return wasCutOff(v) ? all.filter(({ machine }) => machine.reboot === undefined || machine.reboot === 'due') : all;
 }
 
 /** Refuses before anything stops what would fail later on one of the machines. */
 export function refuseReboot(v: View): Next | null {
-  const problems = [
+  return blockedBy([
     ...inMaintenance(v),
     ...ownMachine(v),
-    ...machines(v).flatMap(one => [...rights(one), ...madeByHand(v, one), ...withoutData(v, one)]),
-  ];
-  return problems.length > 0 ? { kind: 'blocked', problems } : null;
+    ...chosenMachines(v).flatMap(one => [...rights(one), ...madeByHand(v, one), ...withoutData(v, one)]),
+  ]);
 }
 
 const inMaintenance = (v: View): Problem[] =>
   v.desired.hosts
     .filter(host => host.maintenance && v.request.hosts?.has(host.address) === true)
     .map(({ address }) =>
-      problem(
+      refusal(
         'E_MAINTENANCE',
         address,
         `${address} is in maintenance, so no run touches it.`,
@@ -85,7 +64,7 @@ function ownMachine(v: View): Problem[] {
   return all
     .filter(({ machine }) => machine.own === true)
     .map(({ host: { address } }) =>
-      problem(
+      refusal(
         'E_OWN_MACHINE',
         address,
         `This run works on ${address} itself: a reboot would end it, and the nodes there would stay down.`,
@@ -94,10 +73,10 @@ function ownMachine(v: View): Problem[] {
     );
 }
 
-function rights({ host: { address, ssh } }: Machine): Problem[] {
+function rights({ host: { address, ssh } }: Reached): Problem[] {
   if (ssh.sudo || ssh.user === 'root') return [];
   return [
-    problem(
+    refusal(
       'E_REBOOT_RIGHTS',
       address,
       `The user ${ssh.user} may not reboot ${address}.`,
@@ -107,11 +86,11 @@ function rights({ host: { address, ssh } }: Machine): Problem[] {
 }
 
 /** This tool cannot stop such a node in the normal way, and the reboot would cut it off. */
-const madeByHand = (v: View, { host: { address } }: Machine): Problem[] =>
+const madeByHand = (v: View, { host: { address } }: Reached): Problem[] =>
   [...members(v), ...holders(v)]
     .filter(node => node.host.address === address && node.row !== null && node.container === null && !down(node))
     .map(node =>
-      problem(
+      refusal(
         'E_FOREIGN_STARROCKS',
         address,
         `${node.service.name} on ${address} runs, but this tool did not start it, so it cannot stop it before the reboot.`,
@@ -120,14 +99,14 @@ const madeByHand = (v: View, { host: { address } }: Machine): Problem[] =>
     );
 
 /** A disk may not be mounted after a reboot. An FE would then copy all metadata to the disk of the system. */
-const withoutData = (v: View, { host: { address } }: Machine): Problem[] =>
+const withoutData = (v: View, { host: { address } }: Reached): Problem[] =>
   [
     ...v.frontends.filter(node => needsJoin(node) && node.machine?.fe.state.member !== null && down(node)),
     ...v.backends.filter(node => storageIsLost(node) || diskIsLost(node)),
   ]
     .filter(node => node.host.address === address)
     .map(node =>
-      problem(
+      refusal(
         'E_DATA_MISSING',
         address,
         `A data folder of ${node.service.name} on ${address} is empty and was not.`,
@@ -153,8 +132,8 @@ export function planReboots(v: View): Next | null {
 }
 
 /** The machine that reboots next, if one is left. */
-function nextDue(v: View): Machine | undefined {
-  const due = machines(v).filter(({ machine }) => machine.reboot === 'due');
+function nextDue(v: View): Reached | undefined {
+  const due = chosenMachines(v).filter(({ machine }) => machine.reboot === 'due');
   return due.toSorted((a, b) => rank(v, a) - rank(v, b))[0];
 }
 
@@ -177,7 +156,7 @@ export const startRebootedBackends = (v: View): Next | null => startRebooted(v, 
 export const endReboots = (v: View): Next | null =>
   wave(
     'save which machines have rebooted',
-    machines(v)
+    chosenMachines(v)
       .filter(({ machine }) => machine.reboot === 'back')
       .map(({ host: { address: host } }) =>
         machineStep(host, 'track', 'all its nodes are alive', [{ kind: 'endReboot', host }]),
@@ -199,15 +178,15 @@ export function rebootNext(v: View): Next | null {
       first,
       'E_OUTAGE',
       `Rebooting ${address} causes an outage of ${outages.join(' and of ')}.`,
-      'Write `allow_outage: true` into cluster.yaml if that is acceptable now, or add machines first.',
+      OUTAGE_HINT,
     );
   }
   const gates: Gate[] =
     outages.length > 0
       ? [{ kind: 'others-healthy', nodes: nodes.map(node => node.key) }]
       : gatesOf(v, address, frontend, backends);
-  const reason = gates.map(gate => holds(gate, v)).find(one => one !== null);
-  if (first !== undefined && reason != null) {
+  const reason = allHold(gates, v);
+  if (first !== undefined && reason !== null) {
     return notYet(v, first, reason, v.desired.timeouts.be_ready, 'stopped for the reboot');
   }
   const { before = '' } = v.request;
@@ -235,7 +214,7 @@ export function rebootNext(v: View): Next | null {
 }
 
 /** A machine goes first whose nodes are down already, and then one where the command of this run has run. */
-function rank(v: View, { host: { address } }: Machine): number {
+function rank(v: View, { host: { address } }: Reached): number {
   if (v.rows?.leader === address) return 3;
   const own = [...members(v), ...holders(v)].filter(node => node.host.address === address && node.row !== null);
   if (own.some(down)) return -2;
@@ -243,8 +222,7 @@ function rank(v: View, { host: { address } }: Machine): number {
   return own.some(node => node.row !== null && 'role' in node.row && node.row.role !== 'OBSERVER') ? 1 : 0;
 }
 
-const storing = (backends: readonly BeNode[]): BeNode[] =>
-  backends.filter(node => !drainedEmpty(node) && !computing(node));
+const storing = (backends: readonly BeNode[]): BeNode[] => backends.filter(node => !drainedEmpty(node));
 
 /** Names the outages that rebooting these nodes' machine causes in any order. Nodes that are down already do not count. */
 function outagesOf(v: View, frontend: FeNode | undefined, backends: readonly BeNode[]): string[] {
@@ -253,12 +231,8 @@ function outagesOf(v: View, frontend: FeNode | undefined, backends: readonly BeN
   const lost = storing(backends).filter(node => !down(node));
   const replicas = v.desired.default_replication_num;
   return [
-    ...(votes && voters.length - 1 < majority(voters.length)
-      ? ['the whole cluster: without this FE no majority of followers remains']
-      : []),
-    ...(lost.length > replicasAway(replicas)
-      ? [`the data on ${lost.map(node => node.key).join(', ')}: too few replicas of each tablet (${replicas})`]
-      : []),
+    ...(votes && voters.length - 1 < majority(voters.length) ? [WHOLE_CLUSTER] : []),
+    ...(lost.length > replicasAway(replicas) ? [dataOn(lost, replicas)] : []),
   ];
 }
 

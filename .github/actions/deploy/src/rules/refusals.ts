@@ -10,15 +10,16 @@ import { memoize } from '../world/memoize.ts';
 import { lacksRoot } from '../world/not-root.ts';
 import { isIdle, isTool, servicesOf } from '../world/place.ts';
 import { machineOf } from '../world/renamed.ts';
-import type { BeNode, Node, View } from '../world/situation.ts';
+import { renameText } from '../world/row.ts';
+import type { BeNode, Node, Reached, View } from '../world/situation.ts';
 import {
   ailingBackends,
+  chosenMachines,
   clusterIdOf,
   current,
-  down,
+  fitsCluster,
   healthy,
   keptRunning,
-  reachable,
   running,
   staleFiles,
   storageIsLost,
@@ -27,16 +28,17 @@ import type { Postponed } from '../world/step.ts';
 import { isForeign, otherCluster, strangers } from '../world/strangers.ts';
 import type { HostWorld, World } from '../world/world.ts';
 import { dataThatStays } from './data-that-stays.ts';
-import { missedDisks } from './lost-disks.ts';
+import { missedDisks, othersComeFirst } from './lost-disks.ts';
 import { unclearAddresses } from './new-address.ts';
+import { refusal } from './rule.ts';
 import { otherStorage } from './shared-data.ts';
 import { versionChange, versionProblems } from './upgrade.ts';
 
-/** @param chosen `machines` of the view */
-type Refusal = (v: View, chosen: readonly Machine[]) => readonly Problem[];
+/** @param chosen `chosenMachines` of the view */
+type Refusal = (v: View, chosen: readonly Reached[]) => readonly Problem[];
 
 /** Reasons against a deploy in the answer of one machine. */
-type MachineRefusal = (one: Machine, v: View) => readonly Problem[];
+type MachineRefusal = (one: Reached, v: View) => readonly Problem[];
 
 /** Returns everything that the planner cannot do safely, or must never do, before any machine is changed. */
 export const refusals = memoize((v: View): readonly Problem[] => {
@@ -54,12 +56,12 @@ export const ofSingleMachines = memoize((v: View): readonly Postponed[] =>
 );
 
 function whole(v: View): Problem[] {
-  const all = machines(v);
+  const all = chosenMachines(v);
   const others = all.flatMap(one => lacks(v, one, [OURS]));
   // All else that such a machine shows is about the other cluster.
   if (others.length > 0) return others;
   const chosen = withRoot(all);
-  return movedPortsOnce([...notRoot(v, all), ...ALL.flatMap(refusal => refusal(v, chosen))]);
+  return movedPortsOnce([...notRoot(v, all), ...ALL.flatMap(refuse => refuse(v, chosen))]);
 }
 
 /** FEs share their ports: that cluster.yaml says others is one mistake, however many FEs there are. */
@@ -74,7 +76,7 @@ function movedPortsOnce(problems: Problem[]): Problem[] {
 
 /** Returns the reasons that stop even a repair on the chosen machines. */
 export function unsafe(v: View): Problem[] {
-  const all = machines(v);
+  const all = chosenMachines(v);
   const others = all.flatMap(one => lacks(v, one, [OURS]));
   if (others.length > 0) return others;
   const chosen = withRoot(all);
@@ -90,7 +92,7 @@ export function unsafe(v: View): Problem[] {
 }
 
 /** Returns what a machine lacks for that which is about to happen there, in the words of `doctor`. */
-function lacks(v: View, { host, machine }: Machine, conditions: readonly Condition[]): readonly Problem[] {
+function lacks(v: View, { host, machine }: Reached, conditions: readonly Condition[]): readonly Problem[] {
   const examined = { host, machine, fleet: v };
   const needed = conditions.filter(({ before, on }) => tasksOf(host, machine, on).some(task => task === before));
   return problemsOf(
@@ -113,31 +115,7 @@ function tasksOf(host: CompiledHost, machine: HostWorld, on: Condition['on']): r
   return ['anything', ...(changes ? (['change'] as const) : []), ...(starts ? (['start'] as const) : [])];
 }
 
-const problem = (code: Problem['code'], host: string | null, message: string, hint: string): Problem => ({
-  code,
-  host,
-  step: 'plan',
-  message,
-  hint,
-});
-
-/** Machines that answered and that this run may change. */
-function machines(v: View): Machine[] {
-  const found: Machine[] = [];
-  for (const host of v.desired.hosts) {
-    const machine = v.machines.get(host.address);
-    const selected = v.request.hosts === null || v.request.hosts.has(host.address);
-    if (machine !== undefined && selected && !host.maintenance) found.push({ host, machine });
-  }
-  return found;
-}
-
-const withRoot = (all: readonly Machine[]): Machine[] => all.filter(({ host, machine }) => !lacksRoot(host, machine));
-
-interface Machine {
-  readonly host: CompiledHost;
-  readonly machine: HostWorld;
-}
+const withRoot = (all: readonly Reached[]): Reached[] => all.filter(({ host, machine }) => !lacksRoot(host, machine));
 
 interface Judged {
   readonly host: CompiledHost;
@@ -164,7 +142,7 @@ const ofMachines: Refusal = (v, chosen) =>
     return [...ofAll, ...broken, ...byHand];
   });
 
-const problemsOfEach = (v: View): MachineProblems[] => withRoot(machines(v)).map(one => ofMachine(one, v));
+const problemsOfEach = (v: View): MachineProblems[] => withRoot(chosenMachines(v)).map(one => ofMachine(one, v));
 
 const asFailure = (problem: Problem): Postponed => ({ ...problem, broken: true });
 
@@ -185,7 +163,7 @@ function isElecting({ frontends }: View): boolean {
   return awake.length >= majority(voters.length);
 }
 
-function ofMachine(one: Machine, v: View): MachineProblems {
+function ofMachine(one: Reached, v: View): MachineProblems {
   const { host, machine } = one;
   const { request } = v;
   const { leaving } = v.world;
@@ -211,7 +189,7 @@ const isOfAll = ({ code }: Problem): boolean => code === 'E_FOREIGN_STARROCKS';
 const OF_EACH = CONDITIONS.filter(one => one.asks === null && one.before !== null && one !== OURS && one !== CLOCK);
 
 /** One problem for all machines with the same mistake. */
-function notRoot(v: View, all: readonly Machine[]): Problem[] {
+function notRoot(v: View, all: readonly Reached[]): Problem[] {
   const found = all.filter(({ host, machine }) => lacksRoot(host, machine));
   const first = new Map(found.map(one => [one.host.ssh.user, one]));
   return [...first.values()].flatMap(one => {
@@ -230,7 +208,7 @@ const clocks: Refusal = (v, chosen) => chosen.flatMap(one => lacks(v, one, [CLOC
 /** Rows that neither cluster.yaml nor its history in git names. */
 const unknownMembers: Refusal = v =>
   // An FE that this tool did not start may belong to another cluster, and then so do all its rows.
-  (isForeign(v) ? [] : strangers(v)).map(one => problem(one.code, machineOf(one), one.message, one.hint));
+  (isForeign(v) ? [] : strangers(v)).map(one => refusal(one.code, machineOf(one), one.message, one.hint));
 
 /** The FEs of one cluster share these, and its leader asks all of them at its own http_port. */
 const movedFrontendPorts: Refusal = v => {
@@ -245,22 +223,22 @@ const movedFrontendPorts: Refusal = v => {
     // Healthy by its own ports, and silent on the wanted one.
     if (silent && listens !== true && node.selected && healthy(node) && !current(node)) {
       const message = `The FE of ${node.host.address} is healthy but does not answer on query_port ${query_port}.`;
-      return [problem('E_FE_PORT_MOVED', node.host.address, message, hint)];
+      return [refusal('E_FE_PORT_MOVED', node.host.address, message, hint)];
     }
     const asked = Number(node.row?.raw['HttpPort'] ?? 0);
     if (asked <= 0 || asked === http_port) return [];
     const message = `The FE of ${node.host.address} is registered with http_port ${asked}, and cluster.yaml says ${http_port}.`;
-    return [problem('E_FE_PORT_MOVED', node.host.address, message, hint)];
+    return [refusal('E_FE_PORT_MOVED', node.host.address, message, hint)];
   });
 };
 
 const undeclaredContainers: MachineRefusal = ({ host, machine }, v) => {
   const here = [host, ...v.world.leaving.filter(one => one.address === host.address)];
-  const named = new Set<string | undefined>(here.flatMap(({ fe, be }) => [fe?.name, ...be.map(one => one.name)]));
+  const named = new Set<string>(here.flatMap(servicesOf).map(({ name }) => name));
   return machine.containers
     .filter(({ service }) => !named.has(service) && !isTool(service))
     .map(container =>
-      problem(
+      refusal(
         'E_UNDECLARED',
         host.address,
         `${container.service} exists on ${host.address}, but it is neither in cluster.yaml nor in its git history.`,
@@ -273,12 +251,11 @@ const otherClusterId: Refusal = v => {
   const id = v.rows?.frontends[0]?.cluster_id;
   if (id === undefined) return [];
   const foreign = (node: Node): boolean =>
-    ![null, '', id].includes(clusterIdOf(node)) &&
-    (node.machine === null || otherCluster(node.machine, v.desired) === null);
+    !fitsCluster(v, node) && (node.machine === null || otherCluster(node.machine, v.desired) === null);
   return [...v.frontends, ...v.backends]
     .filter(foreign)
     .map(node =>
-      problem(
+      refusal(
         'E_FOREIGN_CLUSTER_ID',
         node.host.address,
         `${node.service.name} on ${node.host.address} has data of cluster id ${clusterIdOf(node)}, but this cluster has id ${id}.`,
@@ -291,7 +268,7 @@ const otherClusterId: Refusal = v => {
 const lostStorage = (nodes: readonly BeNode[]): Problem[] =>
   nodes.filter(storageIsLost).map(({ host, service, machine }) => {
     const id = machine?.be[service.name]?.member;
-    return problem(
+    return refusal(
       'E_STORAGE_LOST',
       host.address,
       `The storage of ${service.name} on ${host.address} was part of cluster ${id || '(id unknown)'} and is empty now.`,
@@ -304,10 +281,10 @@ const emptyByAnotherName: Refusal = v =>
   v.backends.flatMap(({ host, service, machine, row }) => {
     const data = machine?.be[service.name];
     if (row?.registered === undefined || data?.storage !== 'empty' || data.member !== null) return [];
-    const rename = `ALTER SYSTEM MODIFY BACKEND HOST "${row.registered}" TO "${host.address}"`;
+    const rename = renameText('BACKEND', row.registered, host.address);
     const message = `${service.name} on ${host.address} is registered as ${row.registered}, and has no data there.`;
     return [
-      problem('E_RENAMED', host.address, message, `Give it the address of cluster.yaml, \`${rename}\`, and deploy.`),
+      refusal('E_RENAMED', host.address, message, `Give it the address of cluster.yaml, \`${rename}\`, and deploy.`),
     ];
   });
 
@@ -318,9 +295,7 @@ const emptyByAnotherName: Refusal = v =>
 const missedStorage: Refusal = v => {
   // Of a machine whose `disks_lost` is set, `missedDisks` says what is in the way.
   const lost = ailingBackends(v).filter(node => storageIsLost(node) && node.host.disks_lost !== true);
-  if (lost.length === 0) return [];
-  const others = [...v.frontends, ...v.backends.filter(node => !lost.includes(node))];
-  if (others.some(node => reachable(node) && (down(node) || node.unheard))) return [];
+  if (lost.length === 0 || othersComeFirst(v, lost)) return [];
   return lostStorage(lost.filter(node => holds({ kind: 'replaced-elsewhere', node: node.key }, v) !== null));
 };
 

@@ -1,26 +1,40 @@
-import { hostPort } from '#compiler/contract/address.ts';
+import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
 import { electing, type Gate, holds, majority, replicasAway } from '../world/gates.ts';
 import { gracefully } from '../world/graceful-exit.ts';
 import { machineOf, renamed } from '../world/renamed.ts';
+import { placeOf } from '../world/row.ts';
 import type { BeNode, FeNode, Node, View } from '../world/situation.ts';
-import { computing, down, reachable, running } from '../world/situation.ts';
+import { choosesHost, choosesService, computing, down, reachable, running } from '../world/situation.ts';
+import type { Statement } from '../world/sql-operations.ts';
 import type { Next, Step } from '../world/step.ts';
 import type { BackendRow, FrontendRow } from '../world/world.ts';
-import { addBackend, asBefore, blocked, notYet, step, stop, wave } from './rule.ts';
+import {
+  addBackend,
+  asBefore,
+  blocked,
+  blockedBy,
+  machineStep,
+  notYet,
+  refusal,
+  step,
+  stop,
+  stopRank,
+  wave,
+} from './rule.ts';
 
 /**
  * Stops `register` and `drop` where a declared node is registered by a name: they know nodes by their addresses, so it
  * would be registered twice, or taken out.
  */
 export function refuseRenamed(v: View): Next | null {
-  const { hosts, intent } = v.request;
+  const { request } = v;
   const problems = renamed(v)
     .filter(({ row, nodes, isReplaced }) =>
-      intent === 'drop' ? !isReplaced && (hosts?.has(row.host) ?? true) : nodes.some(node => node.selected),
+      request.intent === 'drop' ? !isReplaced && choosesHost(request, row.host) : nodes.some(node => node.selected),
     )
     .map(one => refusal('E_RENAMED', machineOf(one), one.message, one.hint));
-  return problems.length > 0 ? { kind: 'blocked', problems } : null;
+  return blockedBy(problems);
 }
 
 /** Registers BEs that run but have no row. */
@@ -32,10 +46,14 @@ export function registerBackends(v: View): Next | null {
   );
 }
 
-export const startStep = (node: Node): Step => ({
-  ...step(node, 'start', `its container is ${node.container?.state}`, [asBefore(node)]),
-  gates: [{ kind: 'already-down', node: node.key }],
-});
+export const startStep = (node: Node): Step =>
+  step(
+    node,
+    'start',
+    `its container is ${node.container?.state}`,
+    [asBefore(node)],
+    [{ kind: 'already-down', node: node.key }],
+  );
 
 const asleep = (node: Node): boolean => reachable(node) && node.container !== null && !running(node) && down(node);
 
@@ -91,9 +109,7 @@ function stopBackend(v: View, backends: readonly BeNode[]): Next | null {
 }
 
 function stopFrontend(v: View, frontends: readonly FeNode[]): Next | null {
-  const leader = v.rows?.leader;
-  const rank = (node: FeNode) => (node.row?.role === 'OBSERVER' ? 0 : node.host.address === leader ? 2 : 1);
-  const [first] = frontends.toSorted((a, b) => rank(a) - rank(b));
+  const [first] = frontends.toSorted((a, b) => stopRank(v, a) - stopRank(v, b));
   if (first === undefined) return null;
   const gate: Gate = { kind: 'quorum-without', node: first.key };
   const reason = holds(gate, v);
@@ -108,13 +124,10 @@ export function dropUndeclared(v: View): Next | null {
   const { rows } = v;
   if (rows === null) return null;
   const declared = new Set<object | null>([...v.frontends, ...v.backends].map(node => node.row));
-  const { hosts, service } = v.request;
-  const chosen = (row: FrontendRow | BackendRow) => hosts === null || hosts.has(row.host);
-  const frontends =
-    service !== null && service !== 'starrocks-fe'
-      ? []
-      : rows.frontends.filter(row => chosen(row) && !declared.has(row));
-  const backends = service === 'starrocks-fe' ? [] : rows.backends.filter(row => chosen(row) && !declared.has(row));
+  const { request } = v;
+  const chosen = (row: FrontendRow | BackendRow) => choosesHost(request, row.host) && !declared.has(row);
+  const frontends = choosesService(request, 'starrocks-fe') ? rows.frontends.filter(chosen) : [];
+  const backends = request.service === 'starrocks-fe' ? [] : rows.backends.filter(chosen);
   const problems = [
     ...stillDeclared(v),
     ...frontends.flatMap(row => mayDropFrontend(v, row)),
@@ -126,39 +139,18 @@ export function dropUndeclared(v: View): Next | null {
   return wave('drop BEs', backends.map(dropBackend));
 }
 
-const dropStep = (host: string, reason: string, operations: Step['operations'], service: Step['service']): Step => ({
-  action: 'drop',
-  host,
+const dropStep = (host: string, service: ServiceName, statement: Statement): Step => ({
+  ...machineStep(host, 'drop', 'it is not in cluster.yaml', [{ kind: 'sql', statement }]),
   service,
-  reason,
-  operations,
-  gates: [],
-  outage: null,
 });
 
 const dropFrontend = ({ host, edit_log_port: port, role }: FrontendRow): Step =>
-  dropStep(
-    host,
-    'it is not in cluster.yaml',
-    [{ kind: 'sql', statement: { kind: role === 'OBSERVER' ? 'dropObserver' : 'dropFollower', host, port } }],
-    'starrocks-fe',
-  );
+  dropStep(host, 'starrocks-fe', { kind: role === 'OBSERVER' ? 'dropObserver' : 'dropFollower', host, port });
 
 const dropBackend = ({ host, heartbeat_port: port, computes }: BackendRow): Step =>
-  dropStep(
-    host,
-    'it is not in cluster.yaml',
-    [{ kind: 'sql', statement: { kind: computes === true ? 'dropComputeNode' : 'dropBackend', host, port } }],
-    computes === true ? 'starrocks-cn' : 'starrocks-be',
-  );
-
-const refusal = (code: Problem['code'], host: string, message: string, hint: string): Problem => ({
-  code,
-  host,
-  step: 'plan',
-  message,
-  hint,
-});
+  computes === true
+    ? dropStep(host, 'starrocks-cn', { kind: 'dropComputeNode', host, port })
+    : dropStep(host, 'starrocks-be', { kind: 'dropBackend', host, port });
 
 /** People who choose a host that is still in cluster.yaml need a deploy, not `drop`. */
 const stillDeclared = (v: View): Problem[] =>
@@ -184,7 +176,7 @@ const undeclaredAt = (v: View, address: string): boolean => {
 };
 
 function mayDropFrontend(v: View, row: FrontendRow): Problem[] {
-  const at = hostPort(row.host, row.edit_log_port);
+  const at = placeOf(row);
   if (row.host === v.rows?.leader) {
     return [
       refusal(
@@ -221,7 +213,7 @@ function mayDropFrontend(v: View, row: FrontendRow): Problem[] {
 
 function mayDropBackend(v: View, row: BackendRow): Problem[] {
   if (row.computes === true) return [];
-  const at = hostPort(row.host, row.heartbeat_port);
+  const at = placeOf(row);
   // StarRocks itself refuses only if a tablet has a single replica. Other tablets would keep too few replicas.
   if (row.tablet_num > 0) {
     return [

@@ -3,10 +3,10 @@ import { reasonsToRestart } from '#compiler/emit/next-restart.ts';
 import type { Problem } from '../error.ts';
 import { type DataMove, movesOf } from '../world/data-moves.ts';
 import type { Gate } from '../world/gates.ts';
-import { gatesOf, type Operation } from '../world/operation.ts';
+import { gatesOf, type Operation, statementOn } from '../world/operation.ts';
 import { leftBehind } from '../world/place.ts';
-import type { BeNode, Node, View } from '../world/situation.ts';
-import { running, staleFiles, unhealthyBefore, up } from '../world/situation.ts';
+import type { BeNode, FeNode, Node, View } from '../world/situation.ts';
+import { computing, running, staleFiles, unhealthyBefore, up } from '../world/situation.ts';
 import type { Next, Postponed, Step } from '../world/step.ts';
 import type { Container } from '../world/world.ts';
 
@@ -67,14 +67,8 @@ export function activations(node: Node): readonly Operation[] {
     : [{ kind: 'moveData', host, service, expects, folders }, activate(node)];
 }
 
-export const addBackend = (node: BeNode): Operation => ({
-  kind: 'sql',
-  statement: {
-    kind: node.service.index === 'cn' ? 'addComputeNode' : 'addBackend',
-    host: node.host.address,
-    port: node.service.ports.heartbeat_service_port,
-  },
-});
+export const addBackend = (node: BeNode): Operation =>
+  statementOn(node, computing(node) ? 'addComputeNode' : 'addBackend');
 
 /** How a rolling restart brings a node back. */
 export type Roll = (node: Node) => Pick<Step, 'action' | 'reason' | 'operations'>;
@@ -136,6 +130,15 @@ export const stop = (node: Carried): Operation => ({ kind: 'stop', ...seen(node)
 
 export const removeContainer = (node: Carried): Operation => ({ kind: 'removeContainer', ...seen(node) });
 
+/** Uploads the compiled folder of the host. */
+export const stage = ({ address, digest }: CompiledHost): Operation => ({ kind: 'stage', host: address, digest });
+
+export const pull = ({ address }: CompiledHost, image: string): Operation => ({ kind: 'pull', host: address, image });
+
+/** FEs stop in the order of this number: observers, followers, and then the leader. */
+export const stopRank = ({ rows }: View, { row, host }: FeNode): number =>
+  row?.role === 'OBSERVER' ? 0 : host.address === rows?.leader ? 2 : 1;
+
 /**
  * Waits up to `limit` seconds if a recovering node or tablet may open the gate. Otherwise leaves it for a later run, because
  * a wait would never end.
@@ -179,13 +182,21 @@ const notNow = (node: Node, reason: string, what = 'restarted'): Problem =>
     'Fix the nodes named here, then deploy again.',
   );
 
-export const problemAt = (node: Node, code: Problem['code'], message: string, hint: string): Problem => ({
+/** @param host null for the whole cluster */
+export const refusal = (code: Problem['code'], host: string | null, message: string, hint: string): Problem => ({
   code,
-  host: node.host.address,
+  host,
   step: 'plan',
   message,
   hint,
 });
+
+export const problemAt = (node: Node, code: Problem['code'], message: string, hint: string): Problem =>
+  refusal(code, node.host.address, message, hint);
+
+/** Ends the run before its first step if there are problems. */
+export const blockedBy = (problems: readonly Problem[]): Next | null =>
+  problems.length > 0 ? { kind: 'blocked', problems } : null;
 
 /** Ends the run before its first step. */
 export const blocked = (node: Node, code: Problem['code'], message: string, hint: string): Next => ({

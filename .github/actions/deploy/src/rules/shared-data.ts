@@ -1,7 +1,7 @@
 import type { Problem } from '../error.ts';
 import type { Operation } from '../world/operation.ts';
 import { type Node, reachable, type View } from '../world/situation.ts';
-import { machineStep, type Rule, wave } from './rule.ts';
+import { machineStep, type Rule, refusal, wave } from './rule.ts';
 
 /*
  * Clusters on object storage. StarRocks accepts a storage volume to which it cannot write, and nobody can found the
@@ -35,14 +35,12 @@ export const setVolume: Rule = v => {
 /** An FE exits if its mode is not that of its metadata, and tables stay where they were created. */
 export function otherStorage(v: View): readonly Problem[] {
   const wanted = v.desired.shared_data;
-  const refuse = (host: string | null, message: string, hint: string): Problem => ({
-    ...{ code: 'E_OTHER_STORAGE', host, step: 'plan', message, hint },
-  });
   const founded = v.frontends.find(({ machine }) => machine?.fe.meta === 'whole');
   const isShared = founded?.machine?.fe.shared_data === true;
   if (founded !== undefined && isShared !== (wanted !== undefined)) {
     return [
-      refuse(
+      refusal(
+        'E_OTHER_STORAGE',
         founded.host.address,
         isShared
           ? 'The cluster keeps its data on object storage, but cluster.yaml has no `shared_data`.'
@@ -54,7 +52,8 @@ export function otherStorage(v: View): readonly Problem[] {
   const there = v.rows?.volume;
   if (wanted === undefined || there == null || there.location === wanted.location) return [];
   return [
-    refuse(
+    refusal(
+      'E_OTHER_STORAGE',
       null,
       `The cluster keeps its data in ${there.location}, but cluster.yaml says ${wanted.location}.`,
       'Put the old location back: a deploy moves no data between buckets. For another one, found a new cluster, and copy the tables.',

@@ -9,10 +9,10 @@ import {
   down,
   keptRunning,
   reachable,
+  roleDiffers,
   storageIsLost,
 } from '../world/situation.ts';
 import type { Next, Step } from '../world/step.ts';
-import { roleDiffers } from './leave.ts';
 import { activations, asBefore, blocked, restartStep, step, wave } from './rule.ts';
 import { mayChange, towardsRelease, versionDiffers } from './upgrade.ts';
 

@@ -2,11 +2,11 @@ import type { CompiledHost, ServiceName, ToolName, ToolService } from '#compiler
 import { TOOL_DATA } from '#compiler/contract/tool-data.ts';
 import type { Operation } from '../world/operation.ts';
 import { isIdle, isProxy, isTool, KEEPALIVED, placesOf } from '../world/place.ts';
-import { staleFiles, type View } from '../world/situation.ts';
+import { choosesHost, choosesService, keptRunning, staleFiles, type View } from '../world/situation.ts';
 import type { Next, Step } from '../world/step.ts';
-import { type Container, type HostWorld, nodeKey } from '../world/world.ts';
+import { type Container, doesAnswer, type HostWorld, nodeKey } from '../world/world.ts';
 import { refreshStep } from './live.ts';
-import { activate, removeContainer, step, stop } from './rule.ts';
+import { activate, pull, removeContainer, stage, step, stop } from './rule.ts';
 
 /*
  * These rules run HAProxy, keepalived, Prometheus, Alertmanager and Grafana, and the files of machines that carry nothing
@@ -22,7 +22,7 @@ interface Tool {
 }
 
 const chosen = ({ request }: View, address: string, name: ServiceName | null): boolean =>
-  (request.hosts === null || request.hosts.has(address)) && (request.service === null || request.service === name);
+  choosesHost(request, address) && choosesService(request, name);
 
 /** The declared tools on machines that were reached. */
 const everyTool = (v: View): Tool[] =>
@@ -52,25 +52,22 @@ function oneOf(v: View, steps: readonly Step[]): Next | null {
 
 /** Uploads what the machine lacks. No node waits for it, so nothing is prepared before this step. */
 const upload = (host: CompiledHost, machine: HostWorld): Operation[] =>
-  machine.staged.includes(host.digest) ? [] : [{ kind: 'stage', host: host.address, digest: host.digest }];
+  machine.staged.includes(host.digest) ? [] : [stage(host)];
 
 const refreshed = (host: CompiledHost, machine: HostWorld): Step[] =>
   refreshStep(host, staleFiles(host, machine), false, upload(host, machine));
 
-/** Docker itself starts a container again that ends. */
-const runs = ({ container }: Tool): boolean => container?.state === 'running' || container?.state === 'restarting';
-
-const isCurrent = (tool: Tool): boolean => runs(tool) && tool.container?.digest === tool.service.digest;
-
-const answers = (v: View, key: string): boolean => v.world.answers[key]?.known === true && v.world.answers[key].value;
+const isCurrent = (tool: Tool): boolean => keptRunning(tool) && tool.container?.digest === tool.service.digest;
 
 /** Whether the proxy of another machine does not answer, or cannot take the address of clients. Then they need this one. */
 const isMissed = (v: View, except: string): boolean =>
-  everyTool(v).some(({ host, service, key }) => isProxy(service.name) && host.address !== except && !answers(v, key));
+  everyTool(v).some(
+    ({ host, service, key }) => isProxy(service.name) && host.address !== except && !doesAnswer(v.world.answers, key),
+  );
 
 /** The next proxy is replaced when the last one answers, and is left alone if that one never does. */
 const isNeeded = (v: View, { host, service, key }: Tool): boolean =>
-  isProxy(service.name) && answers(v, key) && isMissed(v, host.address);
+  isProxy(service.name) && doesAnswer(v.world.answers, key) && isMissed(v, host.address);
 
 /** The machine with the address of clients comes last, so that the address moves only once. */
 const holds = ({ service, machine }: Tool): number =>
@@ -80,7 +77,9 @@ const holds = ({ service, machine }: Tool): number =>
 function introductions(v: View): Step[] {
   const all = toolsOf(v).filter(({ service }) => service.kind === 'keepalived');
   if (all.every(({ container }) => container !== null)) return [];
-  return all.filter(tool => runs(tool) && isIdle(tool.host)).flatMap(({ host, machine }) => refreshed(host, machine));
+  return all
+    .filter(tool => keptRunning(tool) && isIdle(tool.host))
+    .flatMap(({ host, machine }) => refreshed(host, machine));
 }
 
 export function startTools(v: View): Next | null {
@@ -92,11 +91,11 @@ export function startTools(v: View): Next | null {
       const { image } = service;
       const operations: Operation[] = [
         ...upload(host, machine),
-        ...(machine.images[image] ? [] : [{ kind: 'pull' as const, host: host.address, image }]),
+        ...(machine.images[image] ? [] : [pull(host, image)]),
         activate(tool),
       ];
       if (container === null) return step(tool, 'start', 'it is new there', operations);
-      if (!runs(tool)) return step(tool, 'start', `its container is ${container.state}`, operations);
+      if (!keptRunning(tool)) return step(tool, 'start', `its container is ${container.state}`, operations);
       const what = container.image === image ? 'its definition differs' : `its image is to be ${image}`;
       return step(tool, 'replace', what, operations);
     });
@@ -115,7 +114,7 @@ function awaitSome(v: View, reason: string, proxies: boolean): Next | null {
   const coming = toolsOf(v).filter(({ key, service, container }) => {
     if (isProxy(service.name) !== proxies) return false;
     const crashes = container?.state === 'restarting' && container.restarts >= STARTS;
-    return container !== null && !crashes && !answers(v, key);
+    return container !== null && !crashes && !doesAnswer(v.world.answers, key);
   });
   if (coming.length === 0 || v.memory.spared?.includes(reason)) return null;
   return {

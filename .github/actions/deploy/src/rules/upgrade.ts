@@ -1,6 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { wayBackAdvice } from '#compiler/releases/advice.ts';
-import { compareReleases, releaseOf, releaseOfImage, seriesOf } from '#compiler/releases/order.ts';
+import { compareReleases, seriesOf } from '#compiler/releases/order.ts';
 import { detour } from '#compiler/releases/path.ts';
 import type { Problem } from '../error.ts';
 import { movesOf } from '../world/data-moves.ts';
@@ -9,21 +9,32 @@ import type { Operation } from '../world/operation.ts';
 import type { FeNode, Node, View } from '../world/situation.ts';
 import {
   computing,
-  convergeAll,
-  firstMemory,
   type ImageTime,
+  lookAt,
   newestImages,
   reachable,
+  releasesShown,
+  roleDiffers,
   running,
   unhealthyAtStart,
   unhealthyBefore,
   up,
-  view,
 } from '../world/situation.ts';
 import type { Next, Step } from '../world/step.ts';
 import { type Switches, sameSwitches, type World } from '../world/world.ts';
 import { heldByOutage, OUTAGE_HINT } from './outage.ts';
-import { later, machineStep, problemAt, type Roll, type Rule, seen, step, towardsDefinition, wave } from './rule.ts';
+import {
+  later,
+  machineStep,
+  problemAt,
+  type Roll,
+  type Rule,
+  refusal,
+  seen,
+  step,
+  towardsDefinition,
+  wave,
+} from './rule.ts';
 
 /*
  * Upgrades change BEs first, downgrades change FEs first (StarRocks' documentation). Rows and containers show what is
@@ -37,10 +48,9 @@ export interface VersionChange {
 }
 
 /** The release that a node runs. The row of a silent node may show an older one, so its image tag comes first. */
-const releaseAt = ({ row, container, answers }: Node): string | null => {
-  const told = row?.version == null ? null : releaseOf(row.version);
-  const tagged = container === null ? null : releaseOfImage(container.image);
-  return answers === true ? (told ?? tagged) : (tagged ?? told);
+const releaseAt = (node: Node): string | null => {
+  const { told, tagged } = releasesShown(node);
+  return node.answers === true ? (told ?? tagged) : (tagged ?? told);
 };
 
 /** Whether the node still has to change. With the declared image, its row shows the old release until a heartbeat. */
@@ -112,14 +122,11 @@ export function versionProblems(v: View): Problem[] {
   const change = versionChange(v);
   if (change === null) return [];
   const { version } = v.desired;
-  const refuse = (code: Problem['code'], host: string | null, message: string, hint: string): Problem => ({
-    ...{ code, host, step: 'plan', message, hint },
-  });
   const older = pending<Node>(v, v.backends).find(node => !isNewer(v, releaseAt(node) ?? version));
   if (change.direction === 'downgrade' && older !== undefined) {
     const message = `cluster.yaml says ${version}; an FE runs ${change.from}, and ${older.key} runs ${releaseAt(older)}.`;
     return [
-      refuse(
+      refusal(
         'E_VERSION_MIXED',
         older.host.address,
         message,
@@ -128,12 +135,12 @@ export function versionProblems(v: View): Problem[] {
     ];
   }
   const path = pathProblems(v).map(({ from, why, instead }) =>
-    refuse('E_VERSION_PATH', null, `StarRocks ${from} cannot change to ${version}: ${why}.`, instead),
+    refusal('E_VERSION_PATH', null, `StarRocks ${from} cannot change to ${version}: ${why}.`, instead),
   );
   const part =
     v.request.hosts !== null || v.request.service !== null
       ? [
-          refuse(
+          refusal(
             'E_VERSION_PART',
             null,
             `The change from ${change.from} to ${version} must cover all machines, not only some of them.`,
@@ -144,7 +151,7 @@ export function versionProblems(v: View): Problem[] {
   const away = v.desired.hosts
     .filter(host => v.world.hosts[host.address]?.known !== true)
     .map(host =>
-      refuse(
+      refusal(
         'E_VERSION_AWAY',
         host.address,
         `The change from ${change.from} to ${version} needs every machine, but ${host.address} cannot be checked: ${whyUnseen(v, host.address)}.`,
@@ -156,7 +163,7 @@ export function versionProblems(v: View): Problem[] {
     ...part,
     ...away,
     ...alsoWanted(v).map(what =>
-      refuse(
+      refusal(
         'E_VERSION_AND_MORE',
         what.host,
         `The release changes from ${change.from} to ${version}, and at the same time ${what.does}.`,
@@ -196,9 +203,7 @@ function alsoWanted(v: View): { readonly host: string; readonly does: string }[]
   const leaving = [...v.leavingFrontends, ...v.leavingBackends].filter(node =>
     v.rows === null ? node.machine === null || node.container !== null : node.row !== null,
   );
-  const turned = v.frontends.filter(
-    node => node.row !== null && (node.row.role === 'OBSERVER') !== (node.service.role === 'observer'),
-  );
+  const turned = v.frontends.filter(roleDiffers);
   const moving = [...v.frontends, ...v.backends].filter(node => movesOf(node.service, node.machine).length > 0);
   const says = (nodes: readonly Node[], does: string) =>
     nodes.map(node => ({ host: node.host.address, does: `${node.key} ${does}` }));
@@ -213,7 +218,7 @@ function alsoWanted(v: View): { readonly host: string; readonly does: string }[]
 
 /** Returns warnings for people who approve a release change: there may be no way back. [] if there is one. */
 export function upgradeWarnings(desired: ClusterJson, world: World): string[] {
-  const v = view({ desired, world, request: convergeAll, memory: firstMemory(world) });
+  const v = lookAt(desired, world);
   const [from] = releasesOf(v, v.frontends);
   const advice = from === undefined ? null : wayBackAdvice(from, v.desired.version);
   return advice === null ? [] : [advice];

@@ -1,4 +1,5 @@
 import type { Problem } from '../error.ts';
+import { plural } from '../world/plural.ts';
 import { type BeNode, computing, type View } from '../world/situation.ts';
 import type { WideTable } from '../world/world.ts';
 
@@ -16,7 +17,7 @@ export function keptByTables(v: View, node: BeNode): Problem | null {
   const single = more.length === 0 && !statement?.includes('`');
   return {
     ...{ code: 'E_TABLE_REPLICAS', host: node.host.address, step: 'plan' },
-    message: `${node.service.name} on ${node.host.address} cannot leave: ${stay} BE${stay === 1 ? '' : 's'} would stay, and these tables need more replicas: ${named.join(', ')}${others}.`,
+    message: `${node.service.name} on ${node.host.address} cannot leave: ${plural(stay, 'BE')} would stay, and these tables need more replicas: ${named.join(', ')}${others}.`,
     hint: `${single ? `Run \`${statement}\`` : 'Run these statements'}, then deploy again; or keep the BE in cluster.yaml.`,
     ...(!single && { detail: [statement ?? '', ...more] }),
   };

@@ -1,15 +1,9 @@
-import { hostPort } from '#compiler/contract/address.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { isNews } from '../world/heartbeat.ts';
+import { declaredPlace, placesOf } from '../world/place.ts';
+import { placeOf } from '../world/row.ts';
 import { startTime } from '../world/situation.ts';
-import {
-  type BackendRow,
-  type ClusterRows,
-  containerAt,
-  type FrontendRow,
-  nodeKey,
-  type World,
-} from '../world/world.ts';
+import { type BackendRow, type ClusterRows, containerAt, type FrontendRow, type World } from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
 
 /** A column whose change shows that somebody touched the node, and its value. */
@@ -81,25 +75,18 @@ function differences(was: Seen, is: Seen | undefined): (readonly [string, string
  * @param restarting hosts whose FEs may have restarted after an election
  */
 function nodes(declared: readonly CompiledHost[], rows: ClusterRows, restarting: ReadonlySet<string>): Seen[] {
-  const keys = new Map(
-    declared.flatMap(({ address, fe, be }) => [
-      ...(fe === null ? [] : [[hostPort(address, fe.ports.edit_log_port), nodeKey(address, fe.name)] as const]),
-      ...be.map(one => [hostPort(address, one.ports.heartbeat_service_port), nodeKey(address, one.name)] as const),
-    ]),
-  );
-  const key = (host: string, port: number): string => keys.get(hostPort(host, port)) ?? hostPort(host, port);
+  const keys = new Map(placesOf(declared).all.map(place => [declaredPlace(place), place.key]));
+  const seen = (row: FrontendRow | BackendRow, traits: readonly Trait[]): Seen => ({
+    key: keys.get(placeOf(row)) ?? placeOf(row),
+    alive: row.alive,
+    start: startTime(row),
+    traits,
+  });
   return [
-    ...rows.frontends.map(row =>
-      seen(key(row.host, row.edit_log_port), row, frontendTraits(row, restarting.has(row.host))),
-    ),
-    ...rows.backends.map(row => seen(key(row.host, row.heartbeat_port), row, backendTraits(row))),
+    ...rows.frontends.map(row => seen(row, frontendTraits(row, restarting.has(row.host)))),
+    ...rows.backends.map(row => seen(row, backendTraits(row))),
   ];
 }
-
-const seen = (key: string, row: FrontendRow | BackendRow, traits: readonly Trait[]): Seen => ({
-  ...{ key, alive: row.alive, start: startTime(row) },
-  traits,
-});
 
 const frontendTraits = (row: FrontendRow, restarting: boolean): Trait[] => [
   ['Alive', String(row.alive)],

@@ -2,7 +2,7 @@ import { hostPort, isIpv6 } from '#compiler/contract/address.ts';
 import type { ClusterJson, ToolService } from '#compiler/contract/cluster-json.ts';
 import { holdersOf, movingAddress, runsKeepalived } from '../world/moving-address.ts';
 import { isProxy, KEEPALIVED, openedPorts, type Place, placesOf } from '../world/place.ts';
-import { machinesOf, nodeKey, type World } from '../world/world.ts';
+import { doesAnswer, machineAt, machinesOf, nodeKey, type World } from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
 
 /** Returns one finding for each tool that does not work. */
@@ -77,9 +77,9 @@ const OUTDATED = 'its container has another definition';
 
 /** Says in one clause why the tool does not work; null if it works, or if its machine did not answer. */
 function troubleOf({ host, service, key }: Place<ToolService>, { hosts, answers }: World): string | null {
-  const machine = hosts[host.address];
-  if (machine?.known !== true) return null;
-  const { containers, listeners } = machine.value;
+  const machine = machineAt(hosts, host.address);
+  if (machine === undefined) return null;
+  const { containers, listeners } = machine;
   const container = containers.find(one => one.service === service.name);
   const ports = Object.values(openedPorts(service));
   const taken = listeners.find(({ port, service: by }) => ports.includes(port) && by !== service.name);
@@ -90,6 +90,5 @@ function troubleOf({ host, service, key }: Place<ToolService>, { hosts, answers 
     return `its container is ${container.state}${code}`;
   }
   if (container.digest !== service.digest) return OUTDATED;
-  const answer = answers[key];
-  return answer?.known === true && answer.value ? null : 'no answer';
+  return doesAnswer(answers, key) ? null : 'no answer';
 }

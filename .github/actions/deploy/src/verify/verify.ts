@@ -1,10 +1,9 @@
-import { hostPort } from '#compiler/contract/address.ts';
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
 import { SET_CLOCK, wrongClock } from '../conditions/clock.ts';
 import { fixText } from '../conditions/fix.ts';
-import { computes, servicesOf } from '../world/place.ts';
-import { declaredPlace, kindOf, placeOf } from '../world/renamed.ts';
-import { lookAt, neverRan, type View } from '../world/situation.ts';
+import { computes, declaredPlace, identityOf, servicesOf, shownPorts } from '../world/place.ts';
+import { kindOf, leaderRow, placeOf } from '../world/row.ts';
+import { lookAt, neverRan, roleDiffers, type View } from '../world/situation.ts';
 import { isForeign, otherCluster, type Stranger, strangers } from '../world/strangers.ts';
 import {
   type BackendRow,
@@ -14,6 +13,7 @@ import {
   type FrontendRow,
   isAt,
   locationOf,
+  machineAt,
   nodeKey,
   type World,
 } from '../world/world.ts';
@@ -145,10 +145,7 @@ function clusterAsWhole(desired: ClusterJson, rows: ClusterRows): Deviation[] {
 
 /** An interrupted release change leaves tablet balancing off until a later run restores it. */
 function balanceHeld(desired: ClusterJson, after: World): Deviation[] {
-  const noted = desired.hosts.filter(({ address }) => {
-    const answer = after.hosts[address];
-    return answer?.known === true && answer.value.fe.state.switches != null;
-  });
+  const noted = desired.hosts.filter(({ address }) => machineAt(after.hosts, address)?.fe.state.switches != null);
   if (noted.length === 0) return [];
   const where = noted.map(host => host.address).join(', ');
   const found = `its old settings are saved on ${where}, and nobody has restored them`;
@@ -268,8 +265,7 @@ function frontend(v: View, host: CompiledHost, fe: FeService, rows: ClusterRows)
 }
 
 function wrongRole(node: string, fe: FeService, row: FrontendRow): Deviation[] {
-  const observer = row.role === 'OBSERVER';
-  if (observer === (fe.role === 'observer')) return [];
+  if (!roleDiffers({ row, service: fe })) return [];
   const hint = 'Deploy: the FE joins again in its new role, one FE at a time.';
   return [finding('wrong-role', node, fe.role.toUpperCase(), row.role, hint)];
 }
@@ -282,7 +278,7 @@ function notJoined(node: string, row: FrontendRow): Deviation[] {
 }
 
 function lagging(node: string, row: FrontendRow, rows: ClusterRows): Deviation[] {
-  const leader = rows.frontends.find(candidate => candidate.role === 'LEADER');
+  const leader = leaderRow(rows.frontends);
   const behind = leader === undefined ? 0 : leader.replayed_journal_id - row.replayed_journal_id;
   if (leader === undefined || behind <= lagAllowed) return [];
   const hint = 'Stop no other FE until it has caught up. If it stays behind, check its disk and its log.';
@@ -292,21 +288,17 @@ function lagging(node: string, row: FrontendRow, rows: ClusterRows): Deviation[]
 
 function backend(v: View, host: CompiledHost, be: BeService, rows: ClusterRows): Deviation[] {
   const node = nodeKey(host.address, be.name);
-  const port = be.ports.heartbeat_service_port;
-  const row = rows.backends.find(candidate => isAt(candidate, { host: host.address, port }));
+  const place = { host, service: be };
+  const row = rows.backends.find(candidate => isAt(candidate, identityOf(place)));
   if (row === undefined) {
     if (isNamed(v, node)) return [];
     const hint = 'Deploy again: it registers the BE; a BE never registers itself over storage that it already has.';
     const statement = computes(be) ? 'SHOW COMPUTE NODES' : 'SHOW BACKENDS';
-    return [finding('missing', node, `a row ${hostPort(host.address, port)} in ${statement}`, 'none', hint)];
+    return [finding('missing', node, `a row ${declaredPlace(place)} in ${statement}`, 'none', hint)];
   }
   const found = [
     ...decommissioned(node, row),
-    ...wrongPorts(node, 'Deploy: the BE restarts with the ports of cluster.yaml.', [
-      ['be_port', be.ports.be_port, row.be_port],
-      ['be_http_port', be.ports.be_http_port, row.http_port],
-      ['brpc_port', be.ports.brpc_port, row.brpc_port],
-    ]),
+    ...wrongPorts(node, 'Deploy: the BE restarts with the ports of cluster.yaml.', shownPorts(be, row)),
     ...(computes(be) ? [] : wrongLocation(node, locationOf(v.world, host), row)),
   ];
   if (!row.alive) return [...found, dead(node, host, row.err_msg)];
@@ -357,9 +349,10 @@ function silent(host: CompiledHost, after: World): Deviation[] {
 
 /** Registered nodes that cluster.yaml does not name, or names otherwise. */
 function undeclared(v: View): Deviation[] {
-  const leaving = [...v.leavingFrontends, ...v.leavingBackends].flatMap(({ row, key }) => {
+  const leaving = [...v.leavingFrontends, ...v.leavingBackends].flatMap(({ row, key, machine, service }) => {
     if (row === null) return [];
-    if ('system_decommissioned' in row && row.system_decommissioned) return [draining(row, drainOf(v.world, row))];
+    if ('system_decommissioned' in row && row.system_decommissioned)
+      return [draining(row, machine?.be[service.name]?.drain)];
     return [extra(row, `Deploy: that takes ${key} out of the cluster, because cluster.yaml no longer names it.`)];
   });
   const others = isForeign(v) ? [] : strangers(v);
@@ -381,19 +374,10 @@ function differently({ row, nodes, hint }: Stranger): Deviation {
 const extra = (row: FrontendRow | BackendRow, hint: string): Deviation =>
   finding('stranger', placeOf(row), 'not in cluster.yaml', `a registered ${kindOf(row)}, Alive ${row.alive}`, hint);
 
-function drainOf({ hosts, leaving }: World, row: BackendRow): BeData['drain'] {
-  const be = leaving
-    .filter(({ address }) => address === row.host)
-    .flatMap(host => host.be)
-    .find(one => one.ports.heartbeat_service_port === row.heartbeat_port);
-  const answer = hosts[row.host];
-  return be !== undefined && answer?.known === true ? answer.value.be[be.name]?.drain : undefined;
-}
-
 const draining = (row: BackendRow, drain: BeData['drain']): Deviation =>
   finding(
     'draining',
-    hostPort(row.host, row.heartbeat_port),
+    placeOf(row),
     'no tablet',
     `${row.tablet_num} tablets left${drain === undefined ? '' : drainPace(row.tablet_num, drain)}`,
     'Deploy again later: the BE is removed once it holds no tablet. If the number does not fall, look for tables with more replicas than there are other BEs.',

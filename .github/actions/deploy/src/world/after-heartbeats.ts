@@ -4,8 +4,9 @@ import { withFe } from './change-world.ts';
 import { newBackend, newFrontend } from './fresh-world.ts';
 import { majority } from './gates.ts';
 import { backendAt, placesOf } from './place.ts';
+import { isVoter, leaderRow } from './row.ts';
 import type { BackendRow, Container, FeData, FrontendRow, HostWorld, Machines, Switches, World } from './world.ts';
-import { isAt, known, machinesOf, namedOtherwise, nodeKey, unknown } from './world.ts';
+import { doesAnswer, isAt, known, machinesOf, namedOtherwise, nodeKey, unknown } from './world.ts';
 
 /** StarRocks' own default values. */
 const DEFAULT_SWITCHES: Switches = {
@@ -68,7 +69,7 @@ export function afterHeartbeats(desired: ClusterJson, world: World): World {
   if (frontends === null) {
     return { ...world, answers, cluster: unknown('no majority of followers is up') };
   }
-  const leader = frontends.find(row => row.role === 'LEADER')?.host ?? rows.leader;
+  const leader = leaderRow(frontends)?.host ?? rows.leader;
   return {
     ...world,
     hosts: {
@@ -195,10 +196,11 @@ function changedMachines(
 
 /** Containers whose nodes answer are healthy. */
 export function withHealth(machine: HostWorld, address: string, answers: World['answers']): HostWorld {
-  if (machine.containers.every(one => isWell(one) || !doesAnswer(answers, address, one.service))) return machine;
+  if (machine.containers.every(one => isWell(one) || !doesAnswer(answers, nodeKey(address, one.service))))
+    return machine;
   const containers = machine.containers.map(
     (one): Container =>
-      doesAnswer(answers, address, one.service)
+      doesAnswer(answers, nodeKey(address, one.service))
         ? { ...one, ...(one.state === 'restarting' && { state: 'running' }), health: 'healthy' }
         : one,
   );
@@ -206,11 +208,6 @@ export function withHealth(machine: HostWorld, address: string, answers: World['
 }
 
 const isWell = ({ state, health }: Container): boolean => state !== 'restarting' && health === 'healthy';
-
-function doesAnswer(answers: World['answers'], address: string, service: string): boolean {
-  const answer = answers[nodeKey(address, service)];
-  return answer?.known === true && answer.value;
-}
 
 function withMembership(machine: HostWorld, row: FrontendRow, isShared: boolean): HostWorld {
   const { cluster_id: id, name, role } = row;
@@ -237,8 +234,8 @@ function withStorage(machine: HostWorld, names: readonly ServiceName[], id: stri
 
 /** Elects another follower if the leader is down; null without a majority, because then no FE leads (seen). */
 function withLeader(rows: readonly FrontendRow[]): readonly FrontendRow[] | null {
-  const leader = rows.find(row => row.role === 'LEADER');
-  const voters = rows.filter(row => row.role !== 'OBSERVER' && row.last_heartbeat !== null);
+  const leader = leaderRow(rows);
+  const voters = rows.filter(isVoter);
   const alive = voters.filter(row => row.alive && row.join);
   const [next] = alive;
   if (alive.length < majority(voters.length)) return null;

@@ -1,3 +1,4 @@
+import type { ClusterRows, FrontendRow } from './world.ts';
 import { type FeData, type HostWorld, known, type World } from './world.ts';
 
 /** Changes a machine in the world. A machine that did not answer stays unknown. */
@@ -12,14 +13,19 @@ export const withFe = (machine: HostWorld, change: (fe: FeData) => FeData): Host
   fe: change(machine.fe),
 });
 
+/** Changes the rows of the leader. Without a leader, the world stays as it is. */
+export function withRows(world: World, change: (rows: ClusterRows) => Partial<ClusterRows>): World {
+  if (!world.cluster.known) return world;
+  const { value } = world.cluster;
+  return { ...world, cluster: known({ ...value, ...change(value) }) };
+}
+
 /** Another FE leads, and the one that led follows it. */
 export function ledBy(world: World, host: string): World {
-  if (!world.cluster.known) return world;
-  const rows = world.cluster.value;
-  const role = (row: (typeof rows.frontends)[number]) =>
+  const role = (row: FrontendRow) =>
     row.host === host ? ('LEADER' as const) : row.role === 'LEADER' ? ('FOLLOWER' as const) : row.role;
-  return {
-    ...world,
-    cluster: known({ ...rows, leader: host, frontends: rows.frontends.map(row => ({ ...row, role: role(row) })) }),
-  };
+  return withRows(world, ({ frontends }) => ({
+    leader: host,
+    frontends: frontends.map(row => ({ ...row, role: role(row) })),
+  }));
 }

@@ -11,6 +11,9 @@ export function heapMib(conf: ReadonlyMap<string, string>): number {
   return (Number(last[1]) * 1024 ** ' kmgt'.indexOf(last[2]?.toLowerCase() || ' ')) / 2 ** 20;
 }
 
+/** Returns a value as a conf file has it: StarRocks shows a list as `[a, b]`. */
+export const asWritten = (shown: string): string => shown.replace(/^\[(.*)\]$/, '$1').replaceAll(', ', ',');
+
 /**
  * An FE reads its conf as Java does properties: with `=`, `:` or a blank behind the key. A no-break space or a byte order
  * mark is part of the key for StarRocks, which then ignores the line.

@@ -10,7 +10,8 @@ export interface DataMove {
   readonly to: string;
 }
 
-const dataOf = (service: FeService | BeService) =>
+/** The folders whose loss would cost something: a compute node has only a cache. */
+export const dataOf = (service: FeService | BeService) =>
   computes(service) ? [] : service.folders.filter(({ use }) => use === 'meta' || use === 'storage');
 
 const mountsOf = (service: FeService | BeService, machine: HostWorld) =>

@@ -1,4 +1,6 @@
 import { movedBackends } from './moved-machines.ts';
+import { plural } from './plural.ts';
+import { isVoter } from './row.ts';
 import type { BeNode, View } from './situation.ts';
 import {
   ailingBackends,
@@ -88,6 +90,10 @@ export type Gate = {
 /** Returns null if the gate holds, and otherwise the reason why it does not, as one clause. */
 export const holds = (one: Gate, v: View): string | null => (gates[one.kind] as Check<Gate>)(v, one);
 
+/** Returns null if all gates hold, and otherwise the reason of the first one that does not. */
+export const allHold = (all: readonly Gate[], v: View): string | null =>
+  all.map(one => holds(one, v)).find(reason => reason !== null) ?? null;
+
 /**
  * A second cluster looks healthy and takes over the machines of the first one (seen on a real FE). So any trace of an
  * earlier cluster forbids founding, and so does any machine that does not answer.
@@ -120,9 +126,7 @@ function foundedBy(v: View, { founder }: { readonly founder: string }): string |
   return null;
 }
 
-/** A follower that never joined does not count for the majority (seen on a real FE). */
-export const electing = (v: View) =>
-  (v.rows?.frontends ?? []).filter(row => row.role !== 'OBSERVER' && row.last_heartbeat !== null);
+export const electing = (v: View) => (v.rows?.frontends ?? []).filter(isVoter);
 
 export const isUp = (v: View, row: FrontendRow): boolean =>
   members(v).some(node => node.row === row && up(node, v.memory));
@@ -209,7 +213,7 @@ function frontendGone(v: View, { node: key }: OneNode): string | null {
 }
 
 /** BEs that can take tablets, without the given ones. */
-const takers = (v: View, keys: readonly string[]): BeNode[] =>
+export const takers = (v: View, keys: readonly string[]): BeNode[] =>
   v.backends.filter(
     node =>
       !keys.includes(node.key) && !computing(node) && up(node, v.memory) && node.row?.system_decommissioned === false,
@@ -217,7 +221,7 @@ const takers = (v: View, keys: readonly string[]): BeNode[] =>
 
 const tooFew = (left: readonly BeNode[], needed: number): string | null =>
   left.length < needed
-    ? `only ${left.length} BE${left.length === 1 ? '' : 's'} would remain, but each tablet needs ${needed} replicas`
+    ? `only ${plural(left.length, 'BE')} would remain, but each tablet needs ${needed} replicas`
     : null;
 
 function backendsWithout(v: View, { nodes: keys }: Nodes): string | null {

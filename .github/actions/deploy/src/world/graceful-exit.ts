@@ -1,7 +1,7 @@
-import { isAtLeast, releaseOf, releaseOfImage } from '#compiler/releases/order.ts';
+import { isAtLeast } from '#compiler/releases/order.ts';
 import { SINCE } from '#compiler/releases/release-table.ts';
-import { type Operation, stops } from './operation.ts';
-import { down, type FeNode, up, type View } from './situation.ts';
+import { type Operation, statementOn, stops } from './operation.ts';
+import { down, type FeNode, releasesShown, up, type View } from './situation.ts';
 
 /**
  * Returns the operations that stop this FE, changed so that no client is cut off: the FE finishes its queries, and a
@@ -12,22 +12,16 @@ export function gracefully(v: View, node: FeNode, operations: readonly Operation
   if (down(node) || !runsAtLeast(node, leads ? SINCE.leaderDrains : SINCE.followerDrains)) return operations;
   const next = leads && runsAtLeast(node, SINCE.transferLeader) ? v.frontends.find(one => canLead(v, one)) : undefined;
   return [
-    ...(next === undefined ? [] : [handOver(next)]),
+    ...(next === undefined ? [] : [statementOn(next, 'transferLeader')]),
     ...operations.map(one => (stops(one) ? { ...one, graceful: true as const } : one)),
   ];
 }
 
 /** The FE that runs now decides, not the declared one. Its row may be older than its container, so both must agree. */
-function runsAtLeast({ row, container }: FeNode, lowest: string): boolean {
-  const told = row?.version == null ? null : releaseOf(row.version);
-  const tagged = container === null ? null : releaseOfImage(container.image);
+function runsAtLeast(node: FeNode, lowest: string): boolean {
+  const { told, tagged } = releasesShown(node);
   const releases = [told, tagged].filter(release => release !== null);
   return releases.length > 0 && releases.every(release => /^\d/.test(release) && isAtLeast(release, lowest));
 }
 
 const canLead = (v: View, node: FeNode): boolean => node.row?.role === 'FOLLOWER' && up(node, v.memory);
-
-const handOver = ({ host, service }: FeNode): Operation => ({
-  kind: 'sql',
-  statement: { kind: 'transferLeader', host: host.address, port: service.ports.edit_log_port },
-});

@@ -54,5 +54,5 @@ export const heardSince = (
 export const isNews = (started: string, shown: string | null): boolean =>
   shown !== null && Date.parse(started) - milliseconds(shown) > 1000;
 
-/** NaN for the model's time `now`, so that no comparison calls it older than another time. */
-const milliseconds = (time: string): number => Date.parse(`${time.replace(' ', 'T')}Z`);
+/** Reads a time of a row. NaN for NULL and for the model's time `now`, so that no comparison calls it older than another. */
+export const milliseconds = (time: string): number => Date.parse(`${time.replace(' ', 'T')}Z`);

@@ -6,7 +6,7 @@ import { textsInFolder } from '#compiler/emit/texts-in-folder.ts';
 import { confKind } from '#compiler/releases/conf-names.ts';
 import { isLive, liveDefault, type Node } from '#compiler/releases/live-settings.ts';
 import { isSecretSetting } from './changed-settings.ts';
-import { confValues } from './conf-values.ts';
+import { asWritten, confValues } from './conf-values.ts';
 import { servicesOf } from './place.ts';
 import { containerAt, type LiveChange, nodeKey, type World } from './world.ts';
 
@@ -106,12 +106,9 @@ const FORMS = { truth: /^(true|false)$/, whole: /^(0|-?[1-9]\d*)$/, number: /^-?
  * @returns null if a running node might read it in another way than one that starts
  */
 function shownAs(node: Node, name: string, written: string | undefined, release: string): string | null {
-  const value =
-    written ??
-    liveDefault(node, name, release)
-      ?.replace(/^\[(.*)\]$/, '$1')
-      .replaceAll(', ', ',');
-  if (value === undefined) return null;
+  const byDefault = liveDefault(node, name, release);
+  const value = written ?? (byDefault == null ? null : asWritten(byDefault));
+  if (value === null) return null;
   const kind = confKind(`${node}_conf`, name);
   const shown = kind === 'truth' ? value.toLowerCase() : value;
   return PLAIN.test(shown) && (kind === undefined || FORMS[kind].test(shown)) ? shown : null;

@@ -3,8 +3,17 @@ import { isUnheard, newestHeartbeat } from './heartbeat.ts';
 import { memoize } from './memoize.ts';
 import { backendAt, placesOf, servicesOf } from './place.ts';
 import { renamed } from './renamed.ts';
-import { type BeNode, clusterIdOf, computing, type FeNode, type Node, reachable, type View } from './situation.ts';
-import { type BackendRow, type FrontendRow, MAPPED, type World } from './world.ts';
+import {
+  type BeNode,
+  computing,
+  type FeNode,
+  fitsCluster,
+  isFrontend,
+  type Node,
+  reachable,
+  type View,
+} from './situation.ts';
+import { type BackendRow, type FrontendRow, MAPPED, machineAt, type World } from './world.ts';
 
 /**
  * Returns the address that a machine had when this service last started there, by its env file; null if that is the
@@ -20,8 +29,7 @@ export function formerAddress({ machine, service, host }: Pick<Node, 'machine' |
 /** Whether the machine that had this address has another one now. */
 export const hasMoved = (hosts: readonly CompiledHost[], world: Pick<World, 'hosts'>, from: string): boolean =>
   hosts.some(host => {
-    const answer = world.hosts[host.address];
-    const machine = answer?.known === true ? answer.value : null;
+    const machine = machineAt(world.hosts, host.address) ?? null;
     return servicesOf(host).some(service => formerAddress({ machine, service, host }) === from);
   });
 
@@ -60,7 +68,7 @@ export interface MovedBackend {
 /** BEs that keep their tablets if StarRocks learns their new address. */
 export const movedBackends = memoize((v: View): readonly MovedBackend[] => {
   const found = movedNodes(v).flatMap(({ node, row }) =>
-    isBackend(node) && reachable(node) && keepsData(v, node) && !isHeard(v, row) ? [{ node, from: row.host }] : [],
+    !isFrontend(node) && reachable(node) && keepsData(v, node) && !isHeard(v, row) ? [{ node, from: row.host }] : [],
   );
   // A run was killed between the two statements that this takes.
   const halfway = v.backends.flatMap(node =>
@@ -103,8 +111,4 @@ export function mayBeOneOf(v: View, node: BeNode): readonly BackendRow[] {
 
 /** Compute nodes and clusters on object storage have nothing to lose, and StarRocks changes no address there. */
 export const keepsData = (v: View, node: BeNode): boolean =>
-  !computing(node) &&
-  v.desired.shared_data === undefined &&
-  [null, '', v.rows?.frontends[0]?.cluster_id].includes(clusterIdOf(node));
-
-export const isBackend = (node: FeNode | BeNode): node is BeNode => node.service.kind === 'be';
+  !computing(node) && v.desired.shared_data === undefined && fitsCluster(v, node);

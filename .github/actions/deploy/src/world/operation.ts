@@ -3,12 +3,22 @@ import { afterHeartbeats } from './after-heartbeats.ts';
 import { onHost } from './change-world.ts';
 import type { Gate } from './gates.ts';
 import { type MachineOperation, machineOperationKind } from './machine-operations.ts';
+import type { Place } from './place.ts';
+import { identityOf } from './place.ts';
 import { type GrowingMemory, imagesOf } from './situation.ts';
 import { type Statement, statementKind } from './sql-operations.ts';
 import { nodeKey, type World } from './world.ts';
 
 /** Everything that a run can do. Two tables have one entry for each kind: machine-operations.ts and sql-operations.ts. */
 export type Operation = MachineOperation | { readonly kind: 'sql'; readonly statement: Statement };
+
+/** Statements that name a node, and nothing else. */
+type PlainKind = Exclude<Extract<Statement, { readonly port: number }>['kind'], 'moveBackend' | 'setLocation'>;
+
+export const statementOn = (node: Pick<Place, 'host' | 'service'>, kind: PlainKind): Operation => ({
+  kind: 'sql',
+  statement: { kind, ...identityOf(node) },
+});
 
 /** Names it after "in the middle of": `starting starrocks-be`, `adding the follower 10.0.0.3`. */
 export function operationText(operation: Operation): string {

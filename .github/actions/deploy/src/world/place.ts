@@ -1,3 +1,4 @@
+import { hostPort } from '#compiler/contract/address.ts';
 import type { BeService, CompiledHost, FeService, ToolName, ToolService } from '#compiler/contract/cluster-json.ts';
 import { toolKinds, toolName } from '#compiler/monitoring/tool-kinds.ts';
 import { memoize } from './memoize.ts';
@@ -52,6 +53,30 @@ export const openedPorts = (service: FeService | BeService | ToolService): Reado
         ...(service.moving_address === undefined && { port: service.port }),
         ...(service.http_port !== undefined && { http_port: service.http_port }),
       };
+
+/** Returns the ports of all services of a host, the lowest first. */
+export const portsOfHost = (host: CompiledHost): number[] =>
+  [...new Set(containersOf(host).flatMap(service => Object.values(openedPorts(service))))].sort((a, b) => a - b);
+
+/** The address and port by which the cluster knows the node. */
+export const identityOf = ({ host, service }: Pick<Place, 'host' | 'service'>) => ({
+  host: host.address,
+  port: service.kind === 'fe' ? service.ports.edit_log_port : service.ports.heartbeat_service_port,
+});
+
+/** The same as `placeOf` writes it for a row. */
+export function declaredPlace(node: Pick<Place, 'host' | 'service'>): string {
+  const { host, port } = identityOf(node);
+  return hostPort(host, port);
+}
+
+/** The ports that the row of a BE shows besides its identity, each with the declared one. */
+export const shownPorts = ({ ports }: BeService, row: BackendRow) =>
+  [
+    ['be_port', ports.be_port, row.be_port],
+    ['be_http_port', ports.be_http_port, row.http_port],
+    ['brpc_port', ports.brpc_port, row.brpc_port],
+  ] as const;
 
 /** Whether the path is a BE's data folder in its container: be/storage, be/storage-1 … */
 export const isStorage = (path: string): boolean => /\/be\/storage(-\d+)?$/.test(path);

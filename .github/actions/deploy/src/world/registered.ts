@@ -1,8 +1,9 @@
-import { hostPort, isName } from '#compiler/contract/address.ts';
+import { isName } from '#compiler/contract/address.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { backendAt, computes, placesOf } from './place.ts';
+import { placeOf } from './row.ts';
 import type { Statement } from './sql-operations.ts';
-import { type BackendRow, type ClusterRows, MAPPED } from './world.ts';
+import { type BackendRow, type ClusterRows, isAt, MAPPED } from './world.ts';
 
 /** Returns the address of a machine, as one of the cluster's own machines looks it up; undefined if that is unknown. */
 export const numberOf = ({ names = {} }: Pick<ClusterRows, 'names'>, address: string): string | undefined =>
@@ -15,8 +16,7 @@ export const numberOf = ({ names = {} }: Pick<ClusterRows, 'names'>, address: st
  */
 export function asDeclared(rows: ClusterRows, hosts: readonly CompiledHost[]): ClusterRows {
   const places = placesOf(hosts);
-  const isTaken = (host: string, port: number) =>
-    rows.backends.some(row => row.host === host && row.heartbeat_port === port);
+  const isTaken = (host: string, port: number) => rows.backends.some(row => isAt(row, { host, port }));
   const backends = rows.backends.map((row): BackendRow => {
     const { host: registered, heartbeat_port: port } = row;
     if (row.computes === true || backendAt(places, row) !== undefined) return row;
@@ -32,14 +32,14 @@ export function asDeclared(rows: ClusterRows, hosts: readonly CompiledHost[]): C
     return one === undefined || more.length > 0 ? row : { ...row, host: one.host.address, registered };
   });
   // Two rows that lead to one machine are a mistake that a person has to see.
-  const owners = backends.map(row => hostPort(row.host, row.heartbeat_port));
+  const owners = backends.map(placeOf);
   return new Set(owners).size === owners.length ? { ...rows, backends } : rows;
 }
 
 /** Returns the statement with the name by which StarRocks knows the BE. */
 export function asRegistered<S extends Statement>(statement: S, { backends }: Pick<ClusterRows, 'backends'>): S {
-  const nameOf = ({ host, port }: { readonly host: string; readonly port: number }): string =>
-    backends.find(row => row.host === host && row.heartbeat_port === port)?.registered ?? host;
+  const nameOf = (node: Parameters<typeof isAt>[1]): string =>
+    backends.find(row => isAt(row, node))?.registered ?? node.host;
   if (statement.kind === 'setSettings')
     return { ...statement, node: { ...statement.node, host: nameOf(statement.node) } };
   return 'host' in statement && 'port' in statement ? { ...statement, host: nameOf(statement) } : statement;

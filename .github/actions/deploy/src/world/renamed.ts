@@ -1,11 +1,12 @@
-import { hostPort, isName } from '#compiler/contract/address.ts';
+import { isName } from '#compiler/contract/address.ts';
 import { memoize } from './memoize.ts';
 import { numberOf } from './registered.ts';
+import { kindOf, placeOf, renameText } from './row.ts';
 import {
   type BeNode,
-  clusterIdOf,
   computing,
   type FeNode,
+  fitsCluster,
   members,
   type Node,
   strangeBackends,
@@ -78,21 +79,10 @@ function mayBe(v: View, node: FeNode | BeNode, row: FrontendRow | BackendRow): b
   const { machine, service } = node;
   if (machine === null) return true;
   const isThere = node.container !== null || machine.by_hand.some(one => one.service === service.name);
-  const id = v.rows?.frontends[0]?.cluster_id ?? null;
-  return isThere && [null, '', id].includes(clusterIdOf(node)) && !(row.alive && node.answers === false);
+  return isThere && fitsCluster(v, node) && !(row.alive && node.answers === false);
 }
 
-export const kindOf = (row: FrontendRow | BackendRow): string =>
-  'edit_log_port' in row ? 'FE' : row.computes === true ? 'compute node' : 'BE';
-
 const formOf = ({ host }: FrontendRow | BackendRow): string => (isName(host) ? 'a name' : 'an address');
-
-export const placeOf = (row: FrontendRow | BackendRow): string =>
-  hostPort(row.host, 'edit_log_port' in row ? row.edit_log_port : row.heartbeat_port);
-
-/** Where cluster.yaml has the node. */
-export const declaredPlace = ({ host, service }: Node): string =>
-  hostPort(host.address, service.kind === 'fe' ? service.ports.edit_log_port : service.ports.heartbeat_service_port);
 
 /** StarRocks renames neither compute nodes, observers nor BEs of a cluster on object storage: these hold no data of their own. */
 const canRename = ({ desired }: View, row: FrontendRow | BackendRow): boolean =>
@@ -115,7 +105,7 @@ function textOf(v: View, claim: Claim, isCertain: boolean): Pick<Renamed, 'messa
 function wayBack(v: View, claim: Claim, address: string): string {
   const { row, nodes } = claim;
   const isFrontend = 'edit_log_port' in row;
-  const rename = `ALTER SYSTEM MODIFY ${isFrontend ? 'FRONTEND' : 'BACKEND'} HOST "${row.host}" TO "${address}"`;
+  const rename = renameText(isFrontend ? 'FRONTEND' : 'BACKEND', row.host, address);
   if (canRename(v, row) && !isFrontend)
     return `Give it back the address that cluster.yaml has: \`${rename}\`. It keeps its data and does not restart.`;
   if (lives(claim)) {

@@ -1,5 +1,5 @@
-import { hostPort } from '#compiler/contract/address.ts';
 import { releaseOf } from '#compiler/releases/order.ts';
+import { placeOf } from './row.ts';
 import type { BackendRow, FrontendRow, World } from './world.ts';
 
 /** A row of SHOW FRONTENDS or SHOW BACKENDS that a plan adds, changes or drops. */
@@ -30,10 +30,8 @@ const rowsOf = ({ cluster }: World): ReadonlyMap<string, string> =>
   new Map(
     cluster.known
       ? [
-          ...cluster.value.frontends.map(
-            row => [`FE ${hostPort(row.host, row.edit_log_port)}`, frontend(row)] as const,
-          ),
-          ...cluster.value.backends.map(row => [`BE ${hostPort(row.host, row.heartbeat_port)}`, backend(row)] as const),
+          ...cluster.value.frontends.map(row => [`FE ${placeOf(row)}`, frontend(row)] as const),
+          ...cluster.value.backends.map(row => [`BE ${placeOf(row)}`, backend(row)] as const),
         ]
       : [],
   );

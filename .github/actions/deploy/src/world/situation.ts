@@ -1,10 +1,12 @@
 import type { BeService, ClusterJson, CompiledHost, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { releaseOf, releaseOfImage } from '#compiler/releases/order.ts';
 import type { Intent } from '../verbs.ts';
 import { heardSince, isUnheard, newestHeartbeat } from './heartbeat.ts';
 import { memoize } from './memoize.ts';
 import { backendAt, byHost, computes, type Place, placesOf } from './place.ts';
+import { isVoter } from './row.ts';
 import type { BackendRow, ClusterRows, Container, FeData, FrontendRow, HostWorld, Machines, World } from './world.ts';
-import { machinesOf, nodeKey } from './world.ts';
+import { doesAnswer, machinesOf, nodeKey } from './world.ts';
 
 /** The part of the cluster that the person chose, and the task. */
 export interface Request {
@@ -19,6 +21,11 @@ export interface Request {
 
 /** The request of a deploy: everything, on all machines. */
 export const convergeAll: Request = { hosts: null, service: null, intent: 'converge' };
+
+export const choosesHost = ({ hosts }: Request, address: string): boolean => hosts === null || hosts.has(address);
+
+export const choosesService = ({ service }: Request, name: ServiceName | null): boolean =>
+  service === null || service === name;
 
 /** A run remembers this of its own steps, because the cluster's rows look the same during a whole restart. */
 export interface Memory {
@@ -80,8 +87,7 @@ export const newestImages = ({ image, shared_data, storage_image }: FeData): rea
 export const imagesOf = (world: World): Images =>
   Object.fromEntries(
     Object.entries(world.hosts).flatMap(([address, machine]) => {
-      const answer = world.answers[nodeKey(address, 'starrocks-fe')];
-      const hears = answer?.known === true && answer.value;
+      const hears = doesAnswer(world.answers, nodeKey(address, 'starrocks-fe'));
       return hears && machine.known ? [[address, newestImages(machine.value.fe)]] : [];
     }),
   );
@@ -144,6 +150,24 @@ export const members = (v: View): readonly FeNode[] => [...v.frontends, ...v.lea
 /** Declared and leaving: whoever may hold replicas. */
 export const holders = (v: View): readonly BeNode[] => [...v.backends, ...v.leavingBackends];
 
+export const isFrontend = (node: FeNode | BeNode): node is FeNode => node.service.kind === 'fe';
+
+/** A declared machine with its answer. */
+export interface Reached {
+  readonly host: CompiledHost;
+  readonly machine: HostWorld;
+}
+
+/** Machines that answered and that this run may change. */
+export function chosenMachines({ desired, machines, request }: View): Reached[] {
+  const found: Reached[] = [];
+  for (const host of desired.hosts) {
+    const machine = machines.get(host.address);
+    if (machine !== undefined && !host.maintenance && choosesHost(request, host.address)) found.push({ host, machine });
+  }
+  return found;
+}
+
 const NO_ROWS = { frontends: [], backends: [] };
 const frontendRows = memoize((rows: ClusterRows['frontends']) => byHost(rows, row => row.host));
 const backendRows = memoize((rows: ClusterRows['backends']) => byHost(rows, row => row.host));
@@ -174,10 +198,7 @@ export function view(situation: Situation): View {
       unheard: row !== null && isUnheard(row, newest),
       container: machine?.containers.find(container => container.service === name) ?? null,
       answers: answers?.known === true ? answers.value : null,
-      selected:
-        !host.maintenance &&
-        (request.hosts === null || request.hosts.has(host.address)) &&
-        (request.service === null || request.service === name),
+      selected: !host.maintenance && choosesHost(request, host.address) && choosesService(request, name),
     };
   };
   const frontend = (place: Place<FeService>): FeNode => {
@@ -241,10 +262,11 @@ export const current = (node: Node): boolean => node.container?.digest === node.
 /** This run may restart it, and it has to. */
 export const stale = (node: Node): boolean => reachable(node) && node.container !== null && !current(node);
 
-export const running = (node: Node): boolean => node.container?.state === 'running';
+export const running = (node: Pick<Node, 'container'>): boolean => node.container?.state === 'running';
 
 /** It runs, or Docker starts it again each time that it ends: starting it once more would add nothing. */
-export const keptRunning = (node: Node): boolean => running(node) || node.container?.state === 'restarting';
+export const keptRunning = (node: Pick<Node, 'container'>): boolean =>
+  running(node) || node.container?.state === 'restarting';
 
 /** Its metadata is that of a founding or a join that nobody has seen end, and it does not answer. */
 export const unfinished = ({ machine, service, answers }: Node): boolean => {
@@ -325,6 +347,20 @@ export function clusterIdOf({ machine, service }: Node): string | null {
   return data?.cluster_id ?? data?.member ?? null;
 }
 
+/** Whether the node has no data, or data of the cluster whose leader answers. */
+export const fitsCluster = ({ rows }: View, node: Node): boolean =>
+  [null, '', rows?.frontends[0]?.cluster_id].includes(clusterIdOf(node));
+
+/** Whether the FE is registered with another role than cluster.yaml declares. */
+export const roleDiffers = ({ row, service }: Pick<FeNode, 'row' | 'service'>): boolean =>
+  row !== null && (row.role === 'OBSERVER') !== (service.role === 'observer');
+
+/** The release that the row of a node tells, and the one in the tag of its image; null where that is unknown. */
+export const releasesShown = ({ row, container }: Node) => ({
+  told: row?.version == null ? null : releaseOf(row.version),
+  tagged: container === null ? null : releaseOfImage(container.image),
+});
+
 export const startTime = (row: FrontendRow | BackendRow): string | null =>
   'start_time' in row ? row.start_time : row.last_start_time;
 
@@ -342,7 +378,7 @@ export function staleFiles(host: CompiledHost, machine: HostWorld): readonly str
 
 /** FEs that a machine should know besides itself: members the leader has met. */
 export function peersFor(v: View, address: string): string[] {
-  const met = v.rows?.frontends.filter(row => row.role !== 'OBSERVER' && row.last_heartbeat !== null) ?? [];
+  const met = v.rows?.frontends.filter(isVoter) ?? [];
   return met
     .map(row => row.host)
     .filter(host => host !== address)

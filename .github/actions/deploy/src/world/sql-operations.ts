@@ -1,18 +1,9 @@
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { ledBy, onHost, withFe } from './change-world.ts';
+import { ledBy, onHost, withFe, withRows } from './change-world.ts';
 import { newBackend, newFrontend } from './fresh-world.ts';
 import type { ImageTime } from './situation.ts';
 import type { World } from './world.ts';
-import {
-  type BackendRow,
-  type ClusterRows,
-  type FeData,
-  type FrontendRow,
-  isAt,
-  known,
-  MAPPED,
-  type Switches,
-} from './world.ts';
+import { type BackendRow, type FeData, type FrontendRow, isAt, MAPPED, type Switches } from './world.ts';
 
 /** One kind of statement. `Fields`: what a statement of this kind says besides its kind. */
 interface StatementKind<Fields> {
@@ -141,12 +132,6 @@ export type Statement = {
 
 export const statementKind = (statement: Statement): StatementKind<Statement> =>
   sqlOperations[statement.kind] as StatementKind<Statement>;
-
-function withRows(world: World, change: (rows: ClusterRows) => Partial<ClusterRows>): World {
-  if (!world.cluster.known) return world;
-  const { value } = world.cluster;
-  return { ...world, cluster: known({ ...value, ...change(value) }) };
-}
 
 const withFrontend = (world: World, { host, port }: AboutNode, role: FrontendRow['role']): World =>
   withRows(world, ({ frontends }) =>

@@ -1,6 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { memoize } from './memoize.ts';
-import { kindOf, placeOf, renamed } from './renamed.ts';
+import { renamed } from './renamed.ts';
+import { kindOf, placeOf } from './row.ts';
 import { computing, members, type Node, strangeBackends, type View } from './situation.ts';
 import type { BackendRow, FrontendRow, HostWorld, Marker } from './world.ts';
 

@@ -76,11 +76,22 @@ export function machinesOf(hosts: World['hosts']): Machines {
   return found;
 }
 
+/** Returns the answer of one machine; undefined if it gave none. */
+export function machineAt(hosts: World['hosts'], address: string): HostWorld | undefined {
+  const answer = hosts[address];
+  return answer?.known === true ? answer.value : undefined;
+}
+
+/** Whether the node with this `nodeKey` is known to answer. */
+export function doesAnswer(answers: World['answers'], key: string): boolean {
+  const answer = answers[key];
+  return answer?.known === true && answer.value;
+}
+
 /** Returns the container of the node with this `nodeKey`; undefined if its machine did not answer or has none. */
 export function containerAt(hosts: World['hosts'], key: string): Container | undefined {
   const [address = '', service] = key.split('/');
-  const machine = hosts[address];
-  return machine?.known === true ? machine.value.containers.find(one => one.service === service) : undefined;
+  return machineAt(hosts, address)?.containers.find(one => one.service === service);
 }
 
 /** `fix` says what to do where the reason alone does not. */
