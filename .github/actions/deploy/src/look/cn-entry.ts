@@ -1,8 +1,7 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import { bePortNames, defaultPort } from '#compiler/ports/names.ts';
 import { runningPorts } from './be-entry.ts';
-import type { EntrySource, HostEntry } from './entry-source.ts';
-import { confOf } from './entry-source.ts';
+import { confOf, type EntrySource, type HostEntry } from './entry-source.ts';
 
 /** Describes the compute node of a machine. A machine has one in cluster.yaml. */
 export function cnEntry({ machine, seen, note }: EntrySource): Partial<HostEntry> {

@@ -1,4 +1,5 @@
 import type { Loss, Severity } from '../report/machine-table.ts';
+import { majority } from '../world/gates.ts';
 import { plural } from '../world/plural.ts';
 import type { Machine, Members } from './machine.ts';
 
@@ -25,7 +26,7 @@ function lossOfFrontend({ frontend }: Machine, { frontends, led }: Members): Los
   if (!isVoter || !frontend.alive) return [];
   const left = voters.filter(({ alive }) => alive).length - 1;
   if (voters.length === 1) return [{ severity: 'outage', why: 'outage: no other FE can lead' }];
-  if (left <= voters.length / 2)
+  if (left < majority(voters.length))
     return [{ severity: 'outage', why: `outage: ${left} of ${voters.length} voting FEs left` }];
   return frontend.role === 'LEADER' ? [{ severity: 'pause', why: '2 to 3 s without a leader' }] : [];
 }

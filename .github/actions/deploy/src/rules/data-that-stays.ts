@@ -2,8 +2,7 @@ import type { BeService, CompiledHost, FeService } from '#compiler/contract/clus
 import type { Problem } from '../error.ts';
 import { copyAt, type DataMove, movesOf } from '../world/data-moves.ts';
 import { leftBehind, servicesOf } from '../world/place.ts';
-import type { Request } from '../world/situation.ts';
-import { choosesService } from '../world/situation.ts';
+import { choosesService, type Request } from '../world/situation.ts';
 import type { HostWorld } from '../world/world.ts';
 import { refusal } from './rule.ts';
 

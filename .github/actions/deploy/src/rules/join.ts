@@ -1,8 +1,7 @@
 import { awaitsCopy } from '../world/data-moves.ts';
 import type { Gate } from '../world/gates.ts';
 import { holds } from '../world/gates.ts';
-import type { Operation } from '../world/operation.ts';
-import { statementOn } from '../world/operation.ts';
+import { type Operation, statementOn } from '../world/operation.ts';
 import type { BeNode, FeNode, View } from '../world/situation.ts';
 import {
   arriving,

@@ -2,8 +2,7 @@ import { dataOf } from '../world/data-moves.ts';
 import type { Gate } from '../world/gates.ts';
 import { holds } from '../world/gates.ts';
 import { gracefully } from '../world/graceful-exit.ts';
-import type { Operation } from '../world/operation.ts';
-import { statementOn } from '../world/operation.ts';
+import { type Operation, statementOn } from '../world/operation.ts';
 import type { BeNode, FeNode, Node, View } from '../world/situation.ts';
 import {
   ailingBackends,

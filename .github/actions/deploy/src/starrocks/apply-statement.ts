@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { hostPort } from '#compiler/contract/address.ts';
 import { DeployError } from '../error.ts';
 import { operationText } from '../world/operation.ts';
@@ -7,25 +6,20 @@ import { isAt, sameSwitches } from '../world/world.ts';
 import type { Sql } from './client.ts';
 import { type Login, login, type SqlAccess, setPassword } from './login.ts';
 import { moveBackend, notMoved } from './move-backend.ts';
+import { AGAIN, ELECTION, type Patience, patiently } from './patience.ts';
 import { createUser } from './rights.ts';
 import { backendRows, computeNodeRows, frontendRows } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
 import { type NodeStatement, statementText, switchTexts } from './statements.ts';
 import { readVolume, writeVolume } from './storage-volume.ts';
 import { readSwitches } from './switches.ts';
-import { type Fault, passes } from './texts.ts';
+import type { Fault } from './texts.ts';
 
 /** `setLive` carries out the other one. */
 type Lasting = Exclude<Statement, { readonly kind: 'setSettings' }>;
 
-/** How long a statement is tried again; with the limit 0 it is tried once. */
-export interface Patience {
-  readonly limitMs: number;
-  readonly pauseMs: number;
-}
+export type { Patience };
 
-/** An election takes 2 to 3 s after a stop, 40 to 50 s after a cut (seen). */
-const electionGap: Patience = { limitMs: 90_000, pauseMs: 500 };
 /** A leader hands over within 3 s (measured by StarRocks' developers). */
 const handOver: Patience = { limitMs: 15_000, pauseMs: 500 };
 
@@ -39,31 +33,25 @@ const handOver: Patience = { limitMs: 15_000, pauseMs: 500 };
 export async function applyStatement(
   access: SqlAccess,
   statement: Lasting,
-  { limitMs, pauseMs }: Patience = electionGap,
+  patience = ELECTION,
 ): Promise<'done' | 'already'> {
-  const end = performance.now() + limitMs;
   let sent = false;
   let accepted = false;
-  for (;;) {
+  return patiently(patience, async isLate => {
+    const session = await login(access);
+    const { sql } = session;
     try {
-      const session = await login(access);
-      const { sql } = session;
-      try {
-        if (await isDone(session, access, statement, accepted)) return sent ? 'done' : 'already';
-        sent = true;
-        await send(sql, access, statement);
-        accepted = true;
-      } finally {
-        sql.close();
-      }
-      if (await isDoneForNewLogin(access, statement)) return 'done';
-      if (performance.now() >= end)
-        throw statement.kind === 'moveBackend' ? notMoved(statement) : withoutEffect(statement);
-    } catch (error) {
-      if (!(error instanceof SqlFailure && passes(error.fault)) || performance.now() >= end) throw error;
+      if (await isDone(session, access, statement, accepted)) return sent ? 'done' : 'already';
+      sent = true;
+      await send(sql, access, statement);
+      accepted = true;
+    } finally {
+      sql.close();
     }
-    await sleep(pauseMs);
-  }
+    if (await isDoneForNewLogin(access, statement)) return 'done';
+    if (isLate()) throw statement.kind === 'moveBackend' ? notMoved(statement) : withoutEffect(statement);
+    return AGAIN;
+  });
 }
 
 /**

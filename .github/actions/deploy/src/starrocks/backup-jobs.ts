@@ -33,7 +33,8 @@ export async function runningBackups(sql: Sql): Promise<ReadonlyMap<string, numb
   return new Map([...running].filter(([, count]) => count > 0));
 }
 
-const isRunning = (row: SqlRow): boolean => row['State'] !== 'FINISHED' && row['State'] !== 'CANCELLED';
+/** @param job a row of SHOW BACKUP or SHOW RESTORE */
+export const isRunning = (job: SqlRow): boolean => job['State'] !== 'FINISHED' && job['State'] !== 'CANCELLED';
 
 /** Returns the last job of each database; none if StarRocks refuses to tell. */
 async function lastJobs(sql: Sql, statement: string): Promise<readonly SqlRow[]> {

@@ -1,4 +1,4 @@
-import { type Ask, type AskOptions, askFe } from './cluster-state.ts';
+import { type Ask, askFe, type FeOptions } from './cluster-state.ts';
 
 /**
  * Reads settings of all BEs that run.
@@ -8,7 +8,7 @@ import { type Ask, type AskOptions, askFe } from './cluster-state.ts';
 export async function observeBeSettings(
   ask: Ask,
   names: readonly string[],
-  options: AskOptions & { readonly query_port: number },
+  options: FeOptions,
 ): Promise<readonly (readonly [name: string, value: string])[]> {
   const list = names.map(name => `'${name.replace(/\W/g, '')}'`).join(', ');
   const rows = await askFe(ask, options, sql =>

@@ -2,7 +2,9 @@ import type { Duplex } from 'node:stream';
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ToolKind } from '#compiler/contract/cluster-json.ts';
 import { closedPort } from '../ssh/closed-port.ts';
+import { majority } from '../world/gates.ts';
 import { ROOT } from '../world/place.ts';
+import { isVoter, leaderRow } from '../world/row.ts';
 import { type ClusterRows, type Known, known, unknown } from '../world/world.ts';
 import type { Sql } from './client.ts';
 import { deadline } from './deadline.ts';
@@ -10,11 +12,11 @@ import { httpGet } from './http-get.ts';
 import { type Account, aboutPassword, login } from './login.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { checkRights } from './rights.ts';
-import { backendRows, computeNodeRows, frontendRows, tabletTotals } from './rows.ts';
+import { frontendRows, tabletTotals } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
 import { readVolume, type VolumeSettings } from './storage-volume.ts';
 import { withReports } from './tablet-reports.ts';
-import { inUtc, SESSION_IN_UTC, zoneOf } from './utc.ts';
+import { membersInUtc, SESSION_IN_UTC } from './utc.ts';
 
 /** A machine, and the way to its ports through its own SSH connection. */
 export interface Ask {
@@ -32,6 +34,10 @@ export interface AskOptions extends Account {
   readonly volume?: VolumeSettings | undefined;
 }
 
+export interface FeOptions extends AskOptions {
+  readonly query_port: number;
+}
+
 /**
  * Reads the leader's rows through the first FE that returns them, if most followers have that leader. Asks one FE after
  * the other, each within the limit, because SHOW hangs on an FE that has lost its leader.
@@ -40,7 +46,7 @@ export interface AskOptions extends Account {
  */
 export async function observeCluster(
   ask: readonly Ask[],
-  { query_port, ...options }: AskOptions & { readonly query_port: number },
+  { query_port, ...options }: FeOptions,
 ): Promise<Known<ClusterRows>> {
   const reasons: string[] = [];
   let leaderless: ClusterRows | null = null;
@@ -75,16 +81,16 @@ export async function observeCluster(
 async function followed(
   rows: ClusterRows,
   ask: readonly Ask[],
-  { query_port, ...options }: AskOptions & { readonly query_port: number },
+  { query_port, ...options }: FeOptions,
 ): Promise<ClusterRows> {
-  const voters = rows.frontends.filter(row => row.role !== 'OBSERVER' && row.last_heartbeat !== null);
+  const voters = rows.frontends.filter(isVoter);
   const others = ask.filter(({ address }) => address !== rows.asked && voters.some(({ host }) => host === address));
   const strays = (
     await Promise.all(
       others.map(async fe => ((await isStray(fe, rows.leader, query_port, options)) ? [fe.address] : [])),
     )
   ).flat();
-  if (strays.length > 0 && voters.length - strays.length <= voters.length / 2) {
+  if (strays.length > 0 && voters.length - strays.length < majority(voters.length)) {
     throw new SqlFailure('no-leader', `${strays.join(' and ')} do not follow the leader that it shows`);
   }
   const err_msg = 'it answers, but does not follow this leader';
@@ -106,8 +112,7 @@ async function isStray(fe: Ask, leader: string | null, port: number, options: As
   return bounded(fe, port, options, look).catch(() => answers);
 }
 
-const leaderOf = (frontends: ClusterRows['frontends']): string | null =>
-  frontends.find(row => row.role === 'LEADER')?.host ?? null;
+const leaderOf = (frontends: ClusterRows['frontends']): string | null => leaderRow(frontends)?.host ?? null;
 
 /** A BE or a tool that watches the cluster answers a GET of this path with 200 if it is well, and a BE also with `OK`. */
 const HEALTH = {
@@ -145,7 +150,7 @@ export async function probe(
 /** Asks one FE in a session of its own. Returns null if the FE does not answer everything within the limit. */
 export const askFe = <T>(
   ask: Ask,
-  { query_port, ...options }: AskOptions & { readonly query_port: number },
+  { query_port, ...options }: FeOptions,
   work: (sql: Sql) => Promise<T>,
 ): Promise<T | null> =>
   bounded(ask, query_port, options, async connect => work((await login({ connect, ...options })).sql)).catch(
@@ -204,13 +209,8 @@ async function clusterRows(
   const bes = await sql.query('SHOW BACKENDS');
   const cns = await sql.query('SHOW COMPUTE NODES');
   const now = Date.now() + clock_skew_ms;
-  const zone = zoneOf(fes, now) ?? 0;
-  const frontends = frontendRows(inUtc(fes, zone));
-  // Another FE, of another release, may have become leader meanwhile.
-  const backends = [
-    ...withReports(backendRows(inUtc(bes, zoneOf(bes, now) ?? zone)), now),
-    ...computeNodeRows(inUtc(cns, zoneOf(cns, now) ?? zone)),
-  ];
+  const { frontends, ...others } = membersInUtc(fes, bes, cns, now);
+  const backends = [...withReports(others.backends, now), ...others.compute_nodes];
   const leader = leaderOf(frontends);
   const totals = await totalsOf(sql, asked === leader, options);
   return { asked, leader, frontends, backends, ...totals, root_open, user_missing, ...(await volumeOf(sql, options)) };

@@ -1,5 +1,5 @@
 import type { Sql } from './client.ts';
-import { type Ask, type AskOptions, bounded } from './cluster-state.ts';
+import { type Ask, bounded, type FeOptions } from './cluster-state.ts';
 import { login, type SqlAccess } from './login.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { DATABASES, type DataTable, dataTables, tablesStatement } from './replicas.ts';
@@ -58,7 +58,7 @@ export async function ofEachTable<T>(
  */
 export const askTables = <T>(
   ask: Ask,
-  { query_port, ...options }: AskOptions & { readonly query_port: number },
+  { query_port, ...options }: FeOptions,
   wanted: (table: DataTable) => boolean,
   work: (sql: Sql, table: DataTable) => Promise<T>,
 ): Promise<T[] | null> =>

@@ -13,6 +13,7 @@ import {
   isAt,
   type Known,
   known,
+  machineAt,
   machinesOf,
   nodeKey,
   unknown,
@@ -22,7 +23,7 @@ import {
 import { applyStatement, handLeadershipOver } from './apply-statement.ts';
 import { observeBeSettings } from './be-settings.ts';
 import type { ThinTables } from './cluster-seen.ts';
-import { type Ask, type AskOptions, askFe, observeCluster, probe } from './cluster-state.ts';
+import { type Ask, askFe, type FeOptions, observeCluster, probe } from './cluster-state.ts';
 import type { Account, SqlAccess } from './login.ts';
 import { observeRunningJobs, type RunningJobs } from './running-jobs.ts';
 import { observeScarceTablets } from './scarce-tablets.ts';
@@ -51,7 +52,7 @@ const AT_ONCE = 64;
 export class LiveCluster {
   readonly #desired: ClusterJson;
   readonly #ways: Ways;
-  readonly #options: AskOptions & { readonly http_port: number; readonly query_port: number };
+  readonly #options: FeOptions & { readonly http_port: number };
   /** Every FE that has led during this run. */
   readonly #led = new Set<string>();
   /** null until an FE has answered that question. */
@@ -138,8 +139,7 @@ export class LiveCluster {
       be.map(({ name, index, ports }) => ({ host, name, index, port: ports.heartbeat_service_port })),
     );
     const lacking = declared.flatMap(be => {
-      const machine = machines[be.host];
-      const isLost = machine?.known === true && machine.value.be[be.name]?.lost !== undefined;
+      const isLost = machineAt(machines, be.host)?.be[be.name]?.lost !== undefined;
       return isLost ? backends.filter(row => isAt(row, be)).map(({ id }) => id) : [];
     });
     const scarce = lacking.length > 0 && { scarce_without: await observeScarceTablets(ask, lacking, this.#options) };

@@ -1,6 +1,7 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import { kindOf } from '#compiler/rules/addresses.ts';
 import { DeployError } from '../error.ts';
+import { renameText } from '../world/row.ts';
 import type { Statement } from '../world/sql-operations.ts';
 import { MAPPED } from '../world/world.ts';
 import type { Sql } from './client.ts';
@@ -29,7 +30,7 @@ export async function moveBackend(sql: Sql, move: Move): Promise<void> {
   for (const [at, to] of addresses.slice(1).entries()) {
     const from = addresses[at] ?? '';
     try {
-      await sql.query(rename(from, to));
+      await sql.query(renameText('BACKEND', from, to));
     } catch (error) {
       if (!(error instanceof SqlFailure)) throw error;
       if (REFUSALS.has(error.fault)) throw notMoved({ ...move, host: from }, error.message);
@@ -41,12 +42,10 @@ export async function moveBackend(sql: Sql, move: Move): Promise<void> {
 
 const REFUSALS: ReadonlySet<Fault> = new Set(['refused', 'already-exists']);
 
-const rename = (from: string, to: string): string => `ALTER SYSTEM MODIFY BACKEND HOST "${from}" TO "${to}"`;
-
 /** @param answer what StarRocks says; absent if it reports no error, and SHOW does not show the change */
 export const notMoved = ({ host, port, to }: Move, answer = 'SHOW BACKENDS does not show it'): DeployError =>
   new DeployError({
     code: 'E_ADDRESS_MOVED',
     message: `StarRocks did not take ${to} as the new address of the BE ${hostPort(host, port)}: ${answer.replace(/\.$/, '')}. The BE keeps its tablets.`,
-    hint: `Run \`${rename(host, 'NAME')}\`, with a host name that all machines know for ${to}, and deploy again.`,
+    hint: `Run \`${renameText('BACKEND', host, 'NAME')}\`, with a host name that all machines know for ${to}, and deploy again.`,
   });

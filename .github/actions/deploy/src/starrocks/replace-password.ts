@@ -1,10 +1,7 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError } from '../error.ts';
-import type { Patience } from './apply-statement.ts';
 import type { Sql } from './client.ts';
 import { aboutPassword, login, type SqlAccess, setPassword } from './login.ts';
-import { SqlFailure } from './sql-failure.ts';
-import { passes } from './texts.ts';
+import { AGAIN, ELECTION, type Patience, patiently } from './patience.ts';
 
 /** How a run reaches one FE, whatever its user's password is. */
 export type SqlWay = Omit<SqlAccess, 'password'>;
@@ -21,8 +18,8 @@ export interface Opened {
   readonly password: string | null;
 }
 
-/** As long as an election after a cut, like every other statement. */
-const electionGap: Patience = { limitMs: 90_000, pauseMs: 200 };
+/** Looks for the new password more often than other statements look for their effect. */
+const PATIENCE: Patience = { ...ELECTION, pauseMs: 200 };
 
 /**
  * Logs in with the first of these passwords that the FE takes, or with none.
@@ -50,27 +47,22 @@ export async function openWithAny(way: SqlWay, passwords: readonly (string | nul
 export async function replacePassword(
   way: SqlWay,
   { old, wanted }: PasswordChange,
-  { limitMs, pauseMs }: Patience = electionGap,
+  patience = PATIENCE,
 ): Promise<void> {
-  const end = performance.now() + limitMs;
   let accepted = false;
-  for (;;) {
+  return patiently(patience, async isLate => {
+    const opened = await openWithAny(way, accepted ? [wanted, old] : [old, wanted]);
+    if (opened === null) throw changedMeanwhile(way.user);
     try {
-      const opened = await openWithAny(way, accepted ? [wanted, old] : [old, wanted]);
-      if (opened === null) throw changedMeanwhile(way.user);
-      try {
-        if (opened.password === wanted) return;
-        if (!accepted) await setPassword(opened.sql, wanted);
-        accepted = true;
-      } finally {
-        opened.sql.close();
-      }
-      if (performance.now() >= end) throw withoutEffect(way.user);
-    } catch (error) {
-      if (!(error instanceof SqlFailure && passes(error.fault)) || performance.now() >= end) throw error;
+      if (opened.password === wanted) return;
+      if (!accepted) await setPassword(opened.sql, wanted);
+      accepted = true;
+    } finally {
+      opened.sql.close();
     }
-    await sleep(pauseMs);
-  }
+    if (isLate()) throw withoutEffect(way.user);
+    return AGAIN;
+  });
 }
 
 /**

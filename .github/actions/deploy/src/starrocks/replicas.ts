@@ -1,4 +1,5 @@
 import type { WideTable } from '../world/world.ts';
+import { sqlName } from './quoting.ts';
 import { Columns, type SqlRow } from './rows.ts';
 
 /** A table, or a materialized view, whose data lies on BEs. */
@@ -31,8 +32,7 @@ export const dataTables = (database: string, databaseId: string, rows: readonly 
       materialized: type === 'MATERIALIZED_VIEW',
     }));
 
-const named = (name: string): string => `\`${name.replaceAll('`', '``')}\``;
-export const tableName = ({ database, table }: DataTable): string => `${named(database)}.${named(table)}`;
+export const tableName = ({ database, table }: DataTable): string => sqlName(database, table);
 
 export const partitionsStatement = ({ path }: DataTable): string => `SHOW PROC '/dbs/${path}/partitions'`;
 
@@ -66,7 +66,7 @@ export const wideTable = (table: DataTable, rows: readonly SqlRow[]): WideTable 
  * @param partitions null for all
  */
 export const replicasStatement = (table: DataTable, partitions: ReadonlySet<string> | null): string =>
-  `ADMIN SHOW REPLICA STATUS FROM ${tableName(table)}${partitions === null ? '' : ` PARTITION (${[...partitions].map(named).join(', ')})`} WHERE STATUS != "MISSING"`;
+  `ADMIN SHOW REPLICA STATUS FROM ${tableName(table)}${partitions === null ? '' : ` PARTITION (${[...partitions].map(name => sqlName(name)).join(', ')})`} WHERE STATUS != "MISSING"`;
 
 /**
  * Counts the tablets that a BE has and that other BEs could not replace.

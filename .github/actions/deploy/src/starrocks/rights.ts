@@ -3,6 +3,7 @@ import { passwordHash } from '../safe-text/password-hash.ts';
 import type { Sql } from './client.ts';
 import { ANSWERED_BY_LEADER } from './probe-statements.ts';
 import { DATABASE } from './row-statements.ts';
+import { hasRole } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
 
 /** Holds every right of a deploy that can be granted by itself. */
@@ -59,8 +60,8 @@ export async function checkRights(sql: Sql, user: string): Promise<void> {
   // This needs OPERATE, and SHOW FRONTENDS does not.
   await sql.query(ANSWERED_BY_LEADER);
   // Only these roles have NODE, and every statement that needs it changes something.
-  const [row = {}] = await sql.query("SELECT is_role_in_session('cluster_admin'), is_role_in_session('root')");
-  if (Object.values(row).includes('1')) return;
+  const roles = await sql.query("SELECT is_role_in_session('cluster_admin'), is_role_in_session('root')");
+  if (hasRole(roles)) return;
   throw new SqlFailure('no-privilege', `The StarRocks user ${user} may not add or remove nodes.`, user);
 }
 

@@ -66,8 +66,12 @@ export const unreadable = (statement: string, what: string): DeployError =>
   new DeployError({
     code: 'E_SQL_COLUMNS',
     message: `The answer to ${statement} ${what}.`,
-    hint: 'This tool supports StarRocks 2.5 to 4.x. If the cluster runs one of these releases, report a bug with its number.',
+    hint: OTHER_RELEASE,
   });
+
+/** The hint for an answer that no known release gives. */
+export const OTHER_RELEASE =
+  'This tool supports StarRocks 2.5 to 4.x. If the cluster runs one of these releases, report a bug with its number.';
 
 /** StarRocks keeps an IPv6 address as it was typed, or as Java spells it for a name. NetUtils.isSameIP takes all for one. */
 function hostOf(row: Columns): string {
@@ -144,6 +148,9 @@ export const backendRows = (rows: readonly SqlRow[]): BackendRow[] => rows.map(b
  * @throws DeployError E_SQL_COLUMNS with the column that is missing or cannot be read
  */
 export const computeNodeRows = (rows: readonly SqlRow[]): BackendRow[] => rows.map(computeNode);
+
+/** Reads the answer to `SELECT is_role_in_session(…), …`: whether the session has one of these roles. */
+export const hasRole = (rows: readonly SqlRow[]): boolean => rows.some(row => Object.values(row).includes('1'));
 
 /** Reads the row `Total` of SHOW PROC '/statistic'; null for each number that is missing. */
 export function tabletTotals(

@@ -1,5 +1,5 @@
 import { runningBackups } from './backup-jobs.ts';
-import { type Ask, type AskOptions, askFe, bounded } from './cluster-state.ts';
+import { type Ask, askFe, bounded, type FeOptions } from './cluster-state.ts';
 import { httpGet } from './http-get.ts';
 
 /** Numbers of running jobs that the restart of a BE or of the leader would set back, by kind. */
@@ -20,7 +20,7 @@ const METRICS_BYTES = 16 * 2 ** 20;
 /** @returns no jobs of a kind about which the leader does not say, for example because its metrics need a login */
 export async function observeRunningJobs(
   leader: Ask,
-  { http_port, ...options }: AskOptions & { readonly http_port: number; readonly query_port: number },
+  { http_port, ...options }: FeOptions & { readonly http_port: number },
 ): Promise<RunningJobs> {
   const place = { host: leader.address, port: http_port, path: '/metrics' };
   const metrics = bounded(leader, http_port, options, async connect => {

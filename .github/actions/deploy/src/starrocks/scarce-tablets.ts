@@ -1,5 +1,5 @@
 import type { Sql } from './client.ts';
-import type { Ask, AskOptions } from './cluster-state.ts';
+import type { Ask, FeOptions } from './cluster-state.ts';
 import { askTables } from './each-table.ts';
 import {
   type DataTable,
@@ -17,11 +17,7 @@ type Counts = Readonly<Record<string, number>>;
  * @param ids BackendIds
  * @returns counts by BackendId; {} if the FE does not answer everything within the limit
  */
-export async function observeScarceTablets(
-  ask: Ask,
-  ids: readonly string[],
-  options: AskOptions & { readonly query_port: number },
-): Promise<Counts> {
+export async function observeScarceTablets(ask: Ask, ids: readonly string[], options: FeOptions): Promise<Counts> {
   // ADMIN SHOW REPLICA STATUS refuses materialized views.
   const isTable = ({ materialized }: DataTable) => !materialized;
   const counts = await askTables(ask, options, isTable, (sql, table) => scarceIn(sql, table, ids));

@@ -1,50 +1,36 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError } from '../error.ts';
+import { asWritten } from '../world/conf-values.ts';
 import type { Statement } from '../world/sql-operations.ts';
 import { isAt } from '../world/world.ts';
-import type { Patience } from './apply-statement.ts';
 import type { Sql } from './client.ts';
 import { login, type SqlAccess } from './login.ts';
+import { ELECTION, patiently } from './patience.ts';
 import { backendRows, computeNodeRows, type SqlRow } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
-import { passes } from './texts.ts';
 
 type SetSettings = Extract<Statement, { readonly kind: 'setSettings' }>;
 type Values = ReadonlyMap<string, string>;
-
-/** An election takes up to 50 s after a cut (seen). */
-const electionGap: Patience = { limitMs: 90_000, pauseMs: 500 };
 
 /**
  * Gives settings to a running node, and reads them back there.
  * @param access to the FE itself, or to any FE for a BE
  * @throws DeployError E_SETTING if the node needs a restart for a setting, E_SETTING_VALUE if it needs another value
  */
-export async function setLive(
-  access: SqlAccess,
-  statement: SetSettings,
-  { limitMs, pauseMs }: Patience = electionGap,
-): Promise<void> {
-  const end = performance.now() + limitMs;
-  for (;;) {
+export async function setLive(access: SqlAccess, statement: SetSettings, patience = ELECTION): Promise<void> {
+  await patiently(patience, async () => {
+    const { sql } = await login(access);
     try {
-      const { sql } = await login(access);
-      try {
-        const way = await wayTo(sql, statement);
-        const names = Object.keys(statement.settings);
-        for (const name of missing(await way.read(names), statement)) await set(sql, way, name, statement);
-        const now = await way.read(names);
-        const [name] = missing(now, statement);
-        if (name === undefined) return;
-        throw refused(statement, name, `it still has ${now.get(name) ?? 'no such setting'}`);
-      } finally {
-        sql.close();
-      }
-    } catch (error) {
-      if (!(error instanceof SqlFailure && passes(error.fault)) || performance.now() >= end) throw error;
+      const way = await wayTo(sql, statement);
+      const names = Object.keys(statement.settings);
+      for (const name of missing(await way.read(names), statement)) await set(sql, way, name, statement);
+      const now = await way.read(names);
+      const [name] = missing(now, statement);
+      if (name === undefined) return;
+      throw refused(statement, name, `it still has ${now.get(name) ?? 'no such setting'}`);
+    } finally {
+      sql.close();
     }
-    await sleep(pauseMs);
-  }
+  });
 }
 
 /** How settings of one node are read and set. */
@@ -89,8 +75,8 @@ const missing = (values: Values, { settings }: SetSettings): string[] =>
 
 /** StarRocks shows a list as `[a, b]`, and 0.50 as 0.5. */
 function isSame(shown: string | undefined, wanted: string): boolean {
-  const plain = shown?.replace(/^\[(.*)\]$/, '$1').replaceAll(', ', ',');
-  if (plain === undefined || plain === '') return false;
+  const plain = asWritten(shown ?? '');
+  if (plain === '') return false;
   return plain === wanted.replaceAll(', ', ',') || Number(plain) === Number(wanted);
 }
 

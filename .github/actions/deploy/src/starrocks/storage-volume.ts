@@ -1,8 +1,9 @@
 import { createHash, randomBytes, scryptSync } from 'node:crypto';
-import { escapeId, escape as quoted } from 'mysql2';
+import { escape as quoted } from 'mysql2';
 import type { Bucket } from '#compiler/contract/cluster-json.ts';
 import type { StorageVolume } from '../world/world.ts';
 import type { Sql } from './client.ts';
+import { propertyList, sqlName } from './quoting.ts';
 import { SqlFailure } from './sql-failure.ts';
 import { storageVolume, volumeStatement } from './survey-statements.ts';
 
@@ -70,11 +71,17 @@ export const withScheme = (endpoint: string, properties: VolumeSettings['propert
     ? endpoint
     : `${properties['aws.s3.enable_ssl']?.toLowerCase() === 'true' ? 'https' : 'http'}://${endpoint}`;
 
+/** Returns the properties as StarRocks is to get them. */
+export function withWholeEndpoint(properties: VolumeSettings['properties']): VolumeSettings['properties'] {
+  const endpoint = properties['aws.s3.endpoint'];
+  return endpoint ? { ...properties, 'aws.s3.endpoint': withScheme(endpoint, properties) } : properties;
+}
+
 /** Properties that a volume keeps: StarRocks refuses to set them again, even to the same value. */
 const FIXED = /_partitioned_prefix$/;
 
-/** Each of these wins over keys while it is on (AwsCloudCredential.java). */
-const LOGINS = { 'aws.s3.use_instance_profile': 'false', 'aws.s3.use_aws_sdk_default_behavior': 'false' };
+/** With these, the machines log in by themselves. Each wins over keys while it is on (AwsCloudCredential.java). */
+export const LOGINS = { 'aws.s3.use_instance_profile': 'false', 'aws.s3.use_aws_sdk_default_behavior': 'false' };
 
 /**
  * Properties without a value that means "as if it were not there". An empty one of Hadoop is a value, and without
@@ -100,9 +107,6 @@ const ignoresKeys = (shown: VolumeShown['shown'], { properties, secrets }: Volum
   'aws.s3.access_key' in (secrets ?? {}) &&
   !Object.entries(properties).some(([key, value]) => key.startsWith('aws.s3.use_') && value !== 'false');
 
-const listed = (properties: readonly (readonly [string, string])[]): string =>
-  properties.map(([key, value]) => `${quoted(key)} = ${quoted(value)}`).join(', ');
-
 /**
  * Creates the volume, or gives it other properties, and makes it the default.
  * @throws SqlFailure without the secrets, which StarRocks may quote in an error
@@ -112,21 +116,18 @@ export async function writeVolume(sql: Sql, settings: VolumeSettings): Promise<v
   const there = await findVolume(sql, settings);
   const comment = quoted(commentOf(settings));
   const type = TYPES[location.replace(/:.*/s, '')] ?? 'HDFS';
-  const name = escapeId(there?.name ?? NAME);
+  const name = sqlName(there?.name ?? NAME);
   const off = { ...switchedOff(there?.shown ?? {}), ...(type === 'S3' && LOGINS) };
-  const endpoint = properties['aws.s3.endpoint'];
-  const given = { ...properties, ...(endpoint && { 'aws.s3.endpoint': withScheme(endpoint, properties) }) };
-  const all = Object.entries({ enabled: 'true', ...off, ...given, ...secrets });
+  const all = { enabled: 'true', ...off, ...withWholeEndpoint(properties), ...secrets };
+  const changeable = Object.fromEntries(Object.entries(all).filter(([key]) => !FIXED.test(key)));
   const statements = [
     ...(there === null
       ? [
-          `CREATE STORAGE VOLUME ${name} TYPE = ${type} LOCATIONS = (${quoted(location)}) COMMENT ${comment} PROPERTIES (${listed(all)})`,
+          `CREATE STORAGE VOLUME ${name} TYPE = ${type} LOCATIONS = (${quoted(location)}) COMMENT ${comment} PROPERTIES (${propertyList(all)})`,
         ]
       : there.current
         ? []
-        : [
-            `ALTER STORAGE VOLUME ${name} COMMENT = ${comment}, SET (${listed(all.filter(([key]) => !FIXED.test(key)))})`,
-          ]),
+        : [`ALTER STORAGE VOLUME ${name} COMMENT = ${comment}, SET (${propertyList(changeable)})`]),
     ...(there?.is_default ? [] : [`SET ${name} AS DEFAULT STORAGE VOLUME`]),
   ];
   try {

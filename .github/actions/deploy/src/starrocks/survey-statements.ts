@@ -1,5 +1,5 @@
-import { escapeId } from 'mysql2';
 import type { Settings, StorageDisk, ThinTables, VolumeSeen } from './cluster-seen.ts';
+import { sqlName } from './quoting.ts';
 import { OWN_DATABASE } from './replicas.ts';
 import type { SqlRow } from './rows.ts';
 
@@ -69,7 +69,7 @@ export const storageDisks = (rows: readonly SqlRow[]): StorageDisk[] =>
     total: row['TotalCapacity'] ?? '',
   }));
 
-export const volumeStatement = (name: string): string => `DESC STORAGE VOLUME ${escapeId(name)}`;
+export const volumeStatement = (name: string): string => `DESC STORAGE VOLUME ${sqlName(name)}`;
 
 /** @param row of the answer */
 export function storageVolume(row: SqlRow): VolumeSeen {

@@ -5,7 +5,7 @@ import { ROOT } from '../world/place.ts';
 import { type BackendRow, type FrontendRow, type Known, known, unknown } from '../world/world.ts';
 import type { ClusterSeen, Settings, StorageDisk, VolumeSeen } from './cluster-seen.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
-import { backendRows, computeNodeRows, frontendRows, type SqlRow, tabletTotals } from './rows.ts';
+import { hasRole, type SqlRow, tabletTotals } from './rows.ts';
 import { SqlReader } from './sql-reader.ts';
 import type { SurveyAccess, SurveyLimits } from './survey-access.ts';
 import {
@@ -23,7 +23,7 @@ import {
   volumeStatement,
 } from './survey-statements.ts';
 import { thinTablesByProc } from './thin-tables.ts';
-import { inUtc, SESSION_IN_UTC, zoneOf } from './utc.ts';
+import { membersInUtc, SESSION_IN_UTC } from './utc.ts';
 
 export const LIMITS: SurveyLimits = {
   time: 60_000,
@@ -113,14 +113,7 @@ async function members(reader: SqlReader): Promise<Members> {
   const fes = led ? shown.value : await rows('FRONTENDS', 'frontends');
   const bes = await rows('BACKENDS', 'backends');
   const cns = await rows('COMPUTE NODES', 'compute_nodes');
-  const now = Date.now();
-  const zone = zoneOf(fes, now) ?? 0;
-  return {
-    led,
-    frontends: frontendRows(inUtc(fes, zone)),
-    backends: backendRows(inUtc(bes, zoneOf(bes, now) ?? zone)),
-    compute_nodes: computeNodeRows(inUtc(cns, zoneOf(cns, now) ?? zone)),
-  };
+  return { led, ...membersInUtc(fes, bes, cns, Date.now()) };
 }
 
 function needed(answer: Known<SqlRow[]>, first: Known<SqlRow[]>): SqlRow[] {
@@ -150,7 +143,7 @@ async function tablets(
 async function seesEverything(reader: SqlReader, { user }: SurveyAccess): Promise<boolean> {
   if (user === ROOT) return true;
   const answer = await reader.ask(SEES_EVERYTHING);
-  return answer.known && answer.value.some(row => Object.values(row).includes('1'));
+  return answer.known && hasRole(answer.value);
 }
 
 /** @param blind a user who may not see every volume; null if there is none */

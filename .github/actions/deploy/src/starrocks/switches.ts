@@ -1,6 +1,7 @@
 import { DeployError } from '../error.ts';
 import { SWITCHES, type Switches } from '../world/world.ts';
 import type { Sql } from './client.ts';
+import { OTHER_RELEASE } from './rows.ts';
 
 /**
  * Reads what this FE allows its tablet scheduler; each FE has its own values, in memory.
@@ -16,7 +17,7 @@ export async function readSwitches(sql: Sql): Promise<Switches> {
       throw new DeployError({
         code: 'E_SQL_COLUMNS',
         message: `ADMIN SHOW FRONTEND CONFIG does not know ${key}.`,
-        hint: 'This tool supports StarRocks 2.5 to 4.x. If the cluster runs one of these releases, report a bug with its number.',
+        hint: OTHER_RELEASE,
       });
     }
     return [key, value] as const;

@@ -3,12 +3,13 @@ import { ROOT } from '../world/place.ts';
 import { type Known, known, unknown } from '../world/world.ts';
 import { connectSql, type Sql } from './client.ts';
 import type { ThinTables } from './cluster-seen.ts';
-import { type Ask, type AskOptions, bounded } from './cluster-state.ts';
+import { type Ask, bounded, type FeOptions } from './cluster-state.ts';
 import { deadline } from './deadline.ts';
 import { allTables, ofEachTable } from './each-table.ts';
 import { login } from './login.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { OWN_DATABASE, partitionsByReplicas, partitionsStatement } from './replicas.ts';
+import { hasRole } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
 import { clause } from './sql-reader.ts';
 import type { SurveyAccess, SurveyLimits } from './survey-access.ts';
@@ -67,15 +68,11 @@ const oneByOne = (user: string): string =>
 const COUNTED = 1000;
 
 /** Finds the same tables with one question, for a user who sees every table. */
-export async function observeThinTables(
-  ask: Ask,
-  { query_port, ...options }: AskOptions & { readonly query_port: number },
-): Promise<Known<ThinTables>> {
+export async function observeThinTables(ask: Ask, { query_port, ...options }: FeOptions): Promise<Known<ThinTables>> {
   try {
     return await bounded(ask, query_port, options, async connect => {
       const { sql } = await login({ connect, ...options });
-      const sees = options.user === ROOT ? [{ root: '1' }] : await sql.query(SEES_EVERYTHING);
-      if (!sees.some(row => Object.values(row).includes('1')))
+      if (options.user !== ROOT && !hasRole(await sql.query(SEES_EVERYTHING)))
         return unknown(`${options.user} may not list all tables`);
       return known(thinTables(await sql.query(thinTablesStatement(COUNTED)), COUNTED));
     });

@@ -1,4 +1,5 @@
-import type { SqlRow } from './rows.ts';
+import { milliseconds } from '../world/heartbeat.ts';
+import { backendRows, computeNodeRows, frontendRows, type SqlRow } from './rows.ts';
 
 /** Up to 4.0, SHOW prints times in the session's time zone; 4.1 always prints UTC+8 (seen). */
 export const SESSION_IN_UTC = "SET time_zone = '+00:00'";
@@ -18,7 +19,7 @@ const OLDEST_MS = 10 * 60_000;
 export function zoneOf(rows: readonly SqlRow[], now: number): number | null {
   const beats = rows
     .map(row => Object.fromEntries(Object.entries(row).map(([name, value]) => [name.toLowerCase(), value])))
-    .map(row => (row['alive']?.toLowerCase() === 'true' ? parsed(row['lastheartbeat'] ?? '') : Number.NaN))
+    .map(row => (row['alive']?.toLowerCase() === 'true' ? milliseconds(row['lastheartbeat'] ?? '') : Number.NaN))
     .filter(beat => !Number.isNaN(beat));
   if (beats.length === 0) return null;
   return Math.floor((Math.max(...beats) - now + OLDEST_MS) / QUARTER_MS) * QUARTER_MS;
@@ -29,12 +30,24 @@ export const inUtc = (rows: readonly SqlRow[], zone: number): SqlRow[] =>
   rows.map(row =>
     Object.fromEntries(
       Object.entries(row).map(([name, value]) => {
-        const time = /^(?:LastHeartbeat|(?:Last)?StartTime)$/i.test(name) ? parsed(value) : Number.NaN;
+        const time = /^(?:LastHeartbeat|(?:Last)?StartTime)$/i.test(name) ? milliseconds(value) : Number.NaN;
         return [name, Number.isNaN(time) ? value : printed(time - zone)];
       }),
     ),
   );
 
-/** Reads `YYYY-MM-DD HH:MM:SS`; NaN for NULL. */
-const parsed = (text: string): number => Date.parse(`${text.replace(' ', 'T')}Z`);
+/**
+ * Reads the answers to SHOW FRONTENDS, SHOW BACKENDS and SHOW COMPUTE NODES, with their times in UTC. Each answer has its own
+ * zone, because another FE, of another release, may have become leader between them.
+ * @param now milliseconds since the epoch, by the cluster's clocks
+ */
+export function membersInUtc(fes: readonly SqlRow[], bes: readonly SqlRow[], cns: readonly SqlRow[], now: number) {
+  const zone = zoneOf(fes, now) ?? 0;
+  return {
+    frontends: frontendRows(inUtc(fes, zone)),
+    backends: backendRows(inUtc(bes, zoneOf(bes, now) ?? zone)),
+    compute_nodes: computeNodeRows(inUtc(cns, zoneOf(cns, now) ?? zone)),
+  };
+}
+
 const printed = (time: number): string => new Date(time).toISOString().slice(0, 19).replace('T', ' ');

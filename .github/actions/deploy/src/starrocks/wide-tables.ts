@@ -1,5 +1,5 @@
 import type { WideTable } from '../world/world.ts';
-import type { Ask, AskOptions } from './cluster-state.ts';
+import type { Ask, FeOptions } from './cluster-state.ts';
 import { askTables } from './each-table.ts';
 import { type DataTable, OWN_DATABASE, partitionsStatement, wideTable } from './replicas.ts';
 
@@ -11,7 +11,7 @@ import { type DataTable, OWN_DATABASE, partitionsStatement, wideTable } from './
 export async function observeWideTables(
   ask: Ask,
   backends: number,
-  options: AskOptions & { readonly query_port: number },
+  options: FeOptions,
 ): Promise<readonly WideTable[] | null> {
   // StarRocks lowers the replicas of its own tables itself.
   const isOfUser = ({ database }: DataTable) => database !== OWN_DATABASE;

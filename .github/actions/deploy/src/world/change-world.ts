@@ -1,5 +1,4 @@
-import type { ClusterRows, FrontendRow } from './world.ts';
-import { type FeData, type HostWorld, known, type World } from './world.ts';
+import { type ClusterRows, type FeData, type FrontendRow, type HostWorld, known, type World } from './world.ts';
 
 /** Changes a machine in the world. A machine that did not answer stays unknown. */
 export function onHost(world: World, address: string, change: (machine: HostWorld) => HostWorld): World {

@@ -1,4 +1,5 @@
 import { escape as quoted } from 'mysql2';
+import { propertyList } from '../quoting.ts';
 import type { SqlRow } from '../rows.ts';
 
 /** The hash of no password: who gets it cannot log in. */
@@ -44,10 +45,12 @@ export function groupText(rows: readonly SqlRow[]): string[] {
     const wanted = classifiers.flatMap(({ classifiers: text = '' }) => classifier(text) ?? []);
     // StarRocks' own groups have a classifier without a rule.
     if (wanted.length === 0) return [];
-    const properties = Object.entries(classifiers[0] ?? {})
-      .filter(([key, value]) => !NO_PROPERTY.has(key) && !/^(null|0|)$/i.test(value))
-      .map(([key, value]) => `${quoted(key)} = ${quoted(value)}`);
-    return [`CREATE RESOURCE GROUP IF NOT EXISTS \`${name}\` TO ${wanted.join(', ')} WITH (${properties.join(', ')});`];
+    const properties = Object.entries(classifiers[0] ?? {}).filter(
+      ([key, value]) => !NO_PROPERTY.has(key) && !/^(null|0|)$/i.test(value),
+    );
+    return [
+      `CREATE RESOURCE GROUP IF NOT EXISTS \`${name}\` TO ${wanted.join(', ')} WITH (${propertyList(Object.fromEntries(properties))});`,
+    ];
   });
 }
 

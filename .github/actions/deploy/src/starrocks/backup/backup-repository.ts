@@ -1,31 +1,28 @@
-import { escapeId, escape as quoted } from 'mysql2';
+import { escape as quoted } from 'mysql2';
 import { isAtLeast, releaseOf, seriesOf } from '#compiler/releases/order.ts';
 import { MASKS_REPOSITORY_KEYS } from '#compiler/releases/release-table.ts';
 import { DeployError } from '../../error.ts';
+import { propertyList, sqlName } from '../quoting.ts';
 import { SqlFailure } from '../sql-failure.ts';
-import { type VolumeSettings, withScheme } from '../storage-volume.ts';
+import { LOGINS, type VolumeSettings, withWholeEndpoint } from '../storage-volume.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 
-/** These log in by themselves, so StarRocks needs no keys. */
-const LOGINS = ['aws.s3.use_instance_profile', 'aws.s3.use_aws_sdk_default_behavior'];
-
-const needsKeys = ({ properties }: VolumeSettings): boolean => !LOGINS.some(name => properties[name] === 'true');
+const needsKeys = ({ properties }: VolumeSettings): boolean =>
+  !Object.keys(LOGINS).some(name => properties[name] === 'true');
 
 /**
  * Returns what StarRocks needs to reach the bucket.
  * @param isByPath the bucket answers below its endpoint, and may have no host name of its own
  */
 export function repositoryProperties(settings: VolumeSettings, isByPath: boolean): Readonly<Record<string, string>> {
-  const { properties, secrets } = settings;
-  const { 'aws.s3.endpoint': endpoint } = properties;
-  const address = endpoint && withScheme(endpoint, properties);
+  const properties = withWholeEndpoint(settings.properties);
+  const address = properties['aws.s3.endpoint'];
   // AWS wants host names.
   const needsPath = isByPath && address !== undefined && !/\.amazonaws\.com/.test(address);
   return {
     ...(needsPath && { 'aws.s3.enable_path_style_access': 'true' }),
     ...properties,
-    ...(address && { 'aws.s3.endpoint': address }),
-    ...(needsKeys(settings) && secrets),
+    ...(needsKeys(settings) && settings.secrets),
   };
 }
 
@@ -59,19 +56,17 @@ export async function makeRepository(
   const there = (await sql.query('SHOW REPOSITORIES')).find(row => row['RepoName'] === name);
   if (there !== undefined) {
     try {
-      await sql.query(`DROP REPOSITORY ${escapeId(name, true)}`);
+      await sql.query(`DROP REPOSITORY ${sqlName(name)}`);
     } catch (error) {
       if (!(error instanceof SqlFailure)) throw error;
       if (error.fault === 'refused' && sameFolder(there['Location'] ?? '', settings.location)) return;
       if (error.fault !== 'does-not-exist') throw error;
     }
   }
-  const properties = Object.entries(repositoryProperties(settings, isByPath)).map(
-    ([key, value]) => `${quoted(key)} = ${quoted(value)}`,
-  );
+  const properties = propertyList(repositoryProperties(settings, isByPath));
   try {
     await sql.query(
-      `CREATE REPOSITORY ${escapeId(name, true)} WITH BROKER ON LOCATION ${quoted(settings.location)} PROPERTIES (${properties.join(', ')})`,
+      `CREATE REPOSITORY ${sqlName(name)} WITH BROKER ON LOCATION ${quoted(settings.location)} PROPERTIES (${properties})`,
     );
   } catch (error) {
     if (!(error instanceof SqlFailure)) throw error;

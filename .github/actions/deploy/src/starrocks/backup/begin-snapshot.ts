@@ -1,5 +1,5 @@
-import { escapeId } from 'mysql2';
 import { DeployError } from '../../error.ts';
+import { sqlName } from '../quoting.ts';
 import { dataTables, tablesStatement } from '../replicas.ts';
 import type { SqlRow } from '../rows.ts';
 import { SqlFailure } from '../sql-failure.ts';
@@ -25,7 +25,7 @@ export interface Begun {
 
 /** Returns the last backup job of a database; undefined if StarRocks remembers none. */
 export const lastRow = async (sql: ClusterSql, { name }: Database): Promise<SqlRow | undefined> =>
-  (await sql.query(`SHOW BACKUP FROM ${escapeId(name, true)}`))[0];
+  (await sql.query(`SHOW BACKUP FROM ${sqlName(name)}`))[0];
 
 /** Returns the tables with data that a database has now. A materialized view makes its own data anew. */
 export const tablesOf = async (sql: ClusterSql, { name, id }: Database): Promise<string[]> =>
@@ -87,8 +87,7 @@ async function refused(name: string, tables: readonly string[], why: string, sql
   if (!/temp(orary)? partition/i.test(why)) return namedIn(why, tables);
   const found: string[] = [];
   for (const table of tables) {
-    const of = `${escapeId(name, true)}.${escapeId(table, true)}`;
-    if ((await sql.query(`SHOW TEMPORARY PARTITIONS FROM ${of}`)).length > 0) found.push(table);
+    if ((await sql.query(`SHOW TEMPORARY PARTITIONS FROM ${sqlName(name, table)}`)).length > 0) found.push(table);
   }
   return found;
 }

@@ -1,20 +1,19 @@
-import { escapeId, escape as quoted } from 'mysql2';
+import { escape as quoted } from 'mysql2';
+import { propertyList, sqlName } from '../quoting.ts';
 import { SqlFailure } from '../sql-failure.ts';
 import type { VolumeSettings } from '../storage-volume.ts';
 import { repositoryProperties } from './backup-repository.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 
 /** Where the snapshots go. The data stays in its own volume. */
-const VOLUME = escapeId('backup_volume', true);
+const VOLUME = sqlName('backup_volume');
 
 /**
  * Makes StarRocks write snapshots of a cluster whose data is on object storage into the bucket, about every half an hour.
  * @throws SqlFailure without the keys
  */
 export async function switchSnapshotsOn(sql: ClusterSql, settings: VolumeSettings, isByPath: boolean): Promise<void> {
-  const properties = Object.entries({ enabled: 'true', ...repositoryProperties(settings, isByPath) })
-    .map(([key, value]) => `${quoted(key)} = ${quoted(value)}`)
-    .join(', ');
+  const properties = propertyList({ enabled: 'true', ...repositoryProperties(settings, isByPath) });
   const volume = `TYPE = S3 LOCATIONS = (${quoted(settings.location)}) PROPERTIES (${properties})`;
   try {
     await sql.query(`CREATE STORAGE VOLUME IF NOT EXISTS ${VOLUME} ${volume}`);

@@ -1,4 +1,4 @@
-import { escapeId } from 'mysql2';
+import { sqlName } from '../quoting.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 
 export interface PartitionPlace {
@@ -24,7 +24,7 @@ export async function sameValues(sql: ClusterSql, one: PartitionPlace, other: Pa
   return second === null ? null : first === second;
 }
 
-const nameOf = ({ database, table }: PartitionPlace): string => `${escapeId(database, true)}.${escapeId(table, true)}`;
+const nameOf = ({ database, table }: PartitionPlace): string => sqlName(database, table);
 
 async function columnsOf(sql: ClusterSql, place: PartitionPlace): Promise<ReadonlyMap<string, string>> {
   const rows = (await sql.ask(`DESC ${nameOf(place)}`)) ?? [];
@@ -33,8 +33,8 @@ async function columnsOf(sql: ClusterSql, place: PartitionPlace): Promise<Readon
 
 /** The order of the rows does not matter. A single NULL would make the hash of its row NULL. */
 async function checksum(sql: ClusterSql, place: PartitionPlace, columns: readonly string[]): Promise<string | null> {
-  const values = columns.map(name => `IFNULL(CAST(${escapeId(name, true)} AS STRING), '~')`);
-  const partition = place.partition === null ? '' : ` PARTITION (${escapeId(place.partition, true)})`;
+  const values = columns.map(name => `IFNULL(CAST(${sqlName(name)} AS STRING), '~')`);
+  const partition = place.partition === null ? '' : ` PARTITION (${sqlName(place.partition)})`;
   const rows = await sql.ask(
     `SELECT COUNT(*) AS found, SUM(CAST(xx_hash3_64(${values.join(', ')}) AS LARGEINT)) AS hash FROM ${nameOf(place)}${partition}`,
   );

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { escapeId, escape as quoted } from 'mysql2';
-import { DeployError } from '../../error.ts';
+import { escape as quoted } from 'mysql2';
+import { DeployError, type Problem } from '../../error.ts';
+import { sqlName } from '../quoting.ts';
 import { SqlFailure } from '../sql-failure.ts';
 import { clause } from '../sql-reader.ts';
 import { type Begun, beginSnapshot, lastRow, notCopied, tablesOf } from './begin-snapshot.ts';
@@ -81,7 +82,7 @@ async function fromBefore(database: Database, copying: Copying): Promise<Begun |
     if (means === 'mine') return { snapshot, tables: await tablesOf(sql, database), missing: [], resumed: true };
     if (means === 'none') return null;
     doing(`waiting until the backup ${snapshot} of ${database.name} has ended`);
-    await pause(pace, signal);
+    await pause(pace, signal, INTERRUPTED);
   }
 }
 
@@ -106,7 +107,7 @@ async function ended(database: Database, { snapshot, tables, resumed }: Begun, c
     if (signOfLife(row) !== sign) [sign, since] = [signOfLife(row), performance.now()];
     const now = progressOf(row, performance.now() - since >= pace.stillMs);
     if (now.kind === 'hangs') {
-      await sql.query(`CANCEL BACKUP FROM ${escapeId(database.name, true)}`);
+      await sql.query(`CANCEL BACKUP FROM ${sqlName(database.name)}`);
       if (row['State'] === 'UPLOADING') throw refusedUpload(now.why);
     }
     if (now.kind === 'hangs' || now.kind === 'cancelled') return { why: now.why };
@@ -119,23 +120,21 @@ async function ended(database: Database, { snapshot, tables, resumed }: Begun, c
         ? { why: 'the bucket does not have it' }
         : { why: null, timestamp, tables: there, rows: rows ?? {} };
     }
-    await pause(pace, signal);
+    await pause(pace, signal, INTERRUPTED);
   }
 }
 
 /** Returns what RESTORE needs beside the name; null if the snapshot is not whole in the bucket. */
 async function timestampOf(sql: ClusterSql, repository: string, snapshot: string): Promise<string | null> {
-  const [row = {}] = await sql.query(
-    `SHOW SNAPSHOT ON ${escapeId(repository, true)} WHERE SNAPSHOT = ${quoted(snapshot)}`,
-  );
+  const [row = {}] = await sql.query(`SHOW SNAPSHOT ON ${sqlName(repository)} WHERE SNAPSHOT = ${quoted(snapshot)}`);
   const { Timestamp: timestamp = '', Status: status } = row;
   return status === 'OK' && /\d/.test(timestamp) ? (timestamp.split('\n').at(-1) ?? null) : null;
 }
 
 /** @throws DeployError as soon as the run is cancelled; StarRocks goes on */
-async function pause({ pollMs }: Pace, signal: AbortSignal): Promise<void> {
+export async function pause({ pollMs }: Pace, signal: AbortSignal, interrupted: Omit<Problem, 'host'>): Promise<void> {
   await sleep(pollMs, undefined, { signal }).catch(() => undefined);
-  if (signal.aborted) throw new DeployError(INTERRUPTED);
+  if (signal.aborted) throw new DeployError(interrupted);
 }
 
 export const INTERRUPTED = {

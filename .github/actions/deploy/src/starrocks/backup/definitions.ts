@@ -1,4 +1,4 @@
-import { escapeId } from 'mysql2';
+import { sqlName } from '../quoting.ts';
 import { DATABASES, tablesStatement } from '../replicas.ts';
 import type { SqlRow } from '../rows.ts';
 import { SqlFailure } from '../sql-failure.ts';
@@ -40,11 +40,11 @@ export async function readDefinitions(sql: Cluster): Promise<Definitions> {
     const views = tables.filter(({ Type: type }) => type !== 'OLAP').toSorted(byId);
     chapters.push(
       await chapter(`views of ${inComment(name)}`, async () => [
-        `CREATE DATABASE IF NOT EXISTS ${escapeId(name, true)};`,
-        `USE ${escapeId(name, true)};`,
+        `CREATE DATABASE IF NOT EXISTS ${sqlName(name)};`,
+        `USE ${sqlName(name)};`,
         ...(await texts(
           sql,
-          views.map(({ TableName: view = '' }) => `SHOW CREATE TABLE ${of(name, view)}`),
+          views.map(({ TableName: view = '' }) => `SHOW CREATE TABLE ${sqlName(name, view)}`),
         )),
       ]),
       await chapter(`routine loads of ${inComment(name)}`, () => routineLoads(sql, name)),
@@ -52,8 +52,6 @@ export async function readDefinitions(sql: Cluster): Promise<Definitions> {
   }
   return { sql: `${chapters.join('\n\n')}\n`, untold };
 }
-
-const of = (database: string, name: string): string => `${escapeId(database, true)}.${escapeId(name, true)}`;
 
 /** A name with a line break would end the comment. */
 const inComment = (name: string): string => name.replaceAll(/\s/g, ' ');
@@ -74,11 +72,11 @@ async function texts(sql: Cluster, statements: readonly string[]): Promise<strin
 const ended = (statement: string): string => `${statement.trim().replace(/;$/, '')};`;
 
 async function routineLoads(sql: Cluster, database: string): Promise<string[]> {
-  const jobs = await sql.query(`SHOW ROUTINE LOAD FROM ${escapeId(database, true)}`);
+  const jobs = await sql.query(`SHOW ROUTINE LOAD FROM ${sqlName(database)}`);
   const names = jobs.map(({ Name: name = '' }) => name);
   return texts(
     sql,
-    names.map(name => `SHOW CREATE ROUTINE LOAD ${of(database, name)}`),
+    names.map(name => `SHOW CREATE ROUTINE LOAD ${sqlName(database, name)}`),
   );
 }
 
@@ -86,7 +84,7 @@ async function accounts(sql: Cluster): Promise<string[]> {
   const { roles, users } = await readAccounts(sql);
   const made = roles.filter(({ isBuiltin }) => !isBuiltin);
   return [
-    ...made.map(({ name }) => `CREATE ROLE IF NOT EXISTS ${escapeId(name, true)};`),
+    ...made.map(({ name }) => `CREATE ROLE IF NOT EXISTS ${sqlName(name)};`),
     // A role may be granted to another one.
     ...roles.flatMap(({ grants }) => grants.map(grantText)),
     ...users.map(({ row, grants }) => {

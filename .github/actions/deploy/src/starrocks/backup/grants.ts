@@ -1,4 +1,4 @@
-import { escapeId } from 'mysql2';
+import { sqlName } from '../quoting.ts';
 import type { SqlRow } from '../rows.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 
@@ -30,7 +30,7 @@ export async function readAccounts(sql: Pick<ClusterSql, 'query'>): Promise<Acco
   for (const { Name: name = '', Builtin: builtin = 'false' } of await sql.query('SHOW ROLES')) {
     const isBuiltin = builtin.toLowerCase() === 'true';
     if (!isBuiltin || name === EVERYBODY)
-      roles.push({ name, isBuiltin, grants: await grantsOf(`ROLE ${escapeId(name, true)}`) });
+      roles.push({ name, isBuiltin, grants: await grantsOf(`ROLE ${sqlName(name)}`) });
   }
   const users: Accounts['users'][number][] = [];
   for (const row of await sql.query('SHOW ALL AUTHENTICATION'))
@@ -40,8 +40,8 @@ export async function readAccounts(sql: Pick<ClusterSql, 'query'>): Promise<Acco
 
 /** Returns the statements that give another table of the database the rights that were granted on this one by its name. */
 export function sameGrants({ roles, users }: Accounts, database: string, table: string, other: string): string[] {
-  const names = [`${database}.${table}`, `${escapeId(database, true)}.${escapeId(table, true)}`];
-  const otherName = `${escapeId(database, true)}.${escapeId(other, true)}`;
+  const names = [`${database}.${table}`, sqlName(database, table)];
+  const otherName = sqlName(database, other);
   return [...roles, ...users]
     .flatMap(({ grants }) => grants)
     .flatMap(({ statement, catalog }) => {

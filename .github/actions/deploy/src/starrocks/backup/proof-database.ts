@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { escapeId } from 'mysql2';
 import { DeployError } from '../../error.ts';
+import { isRunning } from '../backup-jobs.ts';
+import { sqlName } from '../quoting.ts';
 import { SqlFailure } from '../sql-failure.ts';
 import type { BackupBucket } from './backup-bucket.ts';
 import type { ClusterSql } from './cluster-sql.ts';
@@ -53,7 +54,7 @@ export async function inProofDatabase<T>(
   };
   try {
     // Not IF NOT EXISTS: only what this run has made may be deleted. The statement may arrive twice.
-    await sql.query(`CREATE DATABASE ${escapeId(database, true)}`).catch(error => {
+    await sql.query(`CREATE DATABASE ${sqlName(database)}`).catch(error => {
       if (!(error instanceof SqlFailure) || error.fault !== 'already-exists') throw error;
     });
     const result = await work(database);
@@ -93,14 +94,14 @@ async function notes(bucket: BackupBucket): Promise<ReadonlyMap<string, string>>
 
 /** @returns why it is still there; null if it is gone */
 async function removed(database: string, tables: readonly string[], { sql, bucket }: Means): Promise<string | null> {
-  const name = escapeId(database, true);
+  const name = sqlName(database);
   const present = async () => (await readPresent(sql)).get(database);
   try {
     const there = await present();
     if (there !== undefined) {
-      const [{ State: state = 'FINISHED' } = {}] = await sql.query(`SHOW RESTORE FROM ${name}`);
-      if (!/^(FINISHED|CANCELLED)$/.test(state)) await sql.query(`CANCEL RESTORE FROM ${name}`);
-      for (const table of tables) await sql.query(`DROP TABLE IF EXISTS ${name}.${escapeId(table, true)} FORCE`);
+      const [job] = await sql.query(`SHOW RESTORE FROM ${name}`);
+      if (job !== undefined && isRunning(job)) await sql.query(`CANCEL RESTORE FROM ${name}`);
+      for (const table of tables) await sql.query(`DROP TABLE IF EXISTS ${name}.${sqlName(table)} FORCE`);
       const others = (await present()) ?? [];
       if (others.length > 0) return `The database ${database} stays, because somebody has made ${others[0]} in it.`;
       // Without FORCE: what somebody makes there in this moment can be recovered.

@@ -1,13 +1,12 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-import { escapeId, escape as quoted } from 'mysql2';
 import { DeployError } from '../../error.ts';
+import { propertyList, sqlName } from '../quoting.ts';
 import { DATABASES, tablesStatement } from '../replicas.ts';
 import type { SqlRow } from '../rows.ts';
 import { SqlFailure } from '../sql-failure.ts';
 import { clause } from '../sql-reader.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 import { type Compared, compareRows } from './compare-rows.ts';
-import type { Copying, Pace } from './copy-database.ts';
+import { type Copying, pause } from './copy-database.ts';
 import { readPartitions } from './partitions.ts';
 import type { Present, Restoring } from './restore-plan.ts';
 import { countRows, type RowCounts } from './row-counts.ts';
@@ -33,7 +32,7 @@ export interface Restored {
 export async function restoreDatabase(plan: Restoring, counts: RowCounts, to: ToRestore): Promise<Restored> {
   const { sql, doing, underLock } = to;
   const before = await underLock(async () => {
-    await sql.query(`CREATE DATABASE IF NOT EXISTS ${escapeId(plan.to, true)}`);
+    await sql.query(`CREATE DATABASE IF NOT EXISTS ${sqlName(plan.to)}`);
     // Hours may have passed since the plan, and a restore writes over what it finds.
     const there = (await readPresent(sql)).get(plan.to) ?? [];
     const taken = plan.isWhole ? there : plan.tables.map(table => table.to).filter(name => there.includes(name));
@@ -71,7 +70,7 @@ export async function readPresent(sql: ClusterSql): Promise<Present> {
 }
 
 const lastRestore = async (sql: ClusterSql, { to }: Pick<Restoring, 'to'>): Promise<SqlRow | undefined> =>
-  (await sql.query(`SHOW RESTORE FROM ${escapeId(to, true)}`))[0];
+  (await sql.query(`SHOW RESTORE FROM ${sqlName(to)}`))[0];
 
 /** Returns whether an interrupted run has brought this snapshot back. Waits for one that StarRocks still works on. */
 export async function isBack(
@@ -83,25 +82,23 @@ export async function isBack(
     if (label !== snapshot || state === 'CANCELLED') return false;
     if (state === 'FINISHED') return true;
     doing(`waiting until the restore of ${to} has ended`);
-    await pause(pace, signal);
+    await pause(pace, signal, RESTORE_INTERRUPTED);
   }
 }
 
 function restoreStatement(plan: Restoring, { repository, replicas }: ToRestore): string {
   const tables = plan.tables.map(({ from, to, partition }) =>
     [
-      escapeId(from, true),
-      ...(partition === undefined ? [] : [`PARTITION (${escapeId(partition, true)})`]),
-      ...(from === to ? [] : [`AS ${escapeId(to, true)}`]),
+      sqlName(from),
+      ...(partition === undefined ? [] : [`PARTITION (${sqlName(partition)})`]),
+      ...(from === to ? [] : [`AS ${sqlName(to)}`]),
     ].join(' '),
   );
   const properties = { backup_timestamp: plan.timestamp, replication_num: String(replicas) };
   return [
-    `RESTORE SNAPSHOT ${escapeId(plan.to, true)}.${escapeId(plan.snapshot, true)} FROM ${escapeId(repository, true)}`,
+    `RESTORE SNAPSHOT ${sqlName(plan.to, plan.snapshot)} FROM ${sqlName(repository)}`,
     ...(plan.isWhole ? [] : [`ON (${tables.join(', ')})`]),
-    `PROPERTIES (${Object.entries(properties)
-      .map(([key, value]) => `${quoted(key)} = ${quoted(value)}`)
-      .join(', ')})`,
+    `PROPERTIES (${propertyList(properties)})`,
   ].join(' ');
 }
 
@@ -119,24 +116,18 @@ async function ended(plan: Restoring, before: string | undefined, to: ToRestore)
     if (!isMine && isStill) throw notRestored(plan, 'StarRocks shows no such job');
     const now = isMine ? progressOf(row, isStill) : null;
     if (now?.kind === 'finished') return;
-    if (now?.kind === 'hangs') await sql.query(`CANCEL RESTORE FROM ${escapeId(plan.to, true)}`);
+    if (now?.kind === 'hangs') await sql.query(`CANCEL RESTORE FROM ${sqlName(plan.to)}`);
     if (now?.kind === 'hangs' || now?.kind === 'cancelled') throw notRestored(plan, now.why);
     doing(`restoring ${plan.from}: ${row?.['State']?.toLowerCase() ?? 'waiting for StarRocks to begin'}`);
-    await pause(pace, signal);
+    await pause(pace, signal, RESTORE_INTERRUPTED);
   }
-}
-
-/** @throws DeployError as soon as the run is cancelled; StarRocks goes on */
-async function pause({ pollMs }: Pace, signal: AbortSignal): Promise<void> {
-  await sleep(pollMs, undefined, { signal }).catch(() => undefined);
-  if (signal.aborted) throw new DeployError(RESTORE_INTERRUPTED);
 }
 
 /** StarRocks would delete partitions that are older than the table keeps them, minutes after they came back. */
 async function freeze(sql: ClusterSql, plan: Restoring): Promise<string[]> {
   const frozen: string[] = [];
   for (const { to } of plan.tables) {
-    const name = `${escapeId(plan.to, true)}.${escapeId(to, true)}`;
+    const name = sqlName(plan.to, to);
     const [, definition = ''] = Object.values((await sql.query(`SHOW CREATE TABLE ${name}`))[0] ?? {});
     if (!/"dynamic_partition\.enable"\s*=\s*"true"/i.test(definition)) continue;
     await sql.query(`ALTER TABLE ${name} SET ("dynamic_partition.enable" = "false")`);

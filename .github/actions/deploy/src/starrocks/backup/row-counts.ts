@@ -1,4 +1,4 @@
-import { escapeId } from 'mysql2';
+import { sqlName } from '../quoting.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 import { type Partition, type Partitions, readPartitions } from './partitions.ts';
 
@@ -48,7 +48,7 @@ export const countStatement = (database: string, table: string, partitions: read
   partitions
     .map(
       (partition, at) =>
-        `SELECT ${at} AS part, COUNT(*) AS found FROM ${escapeId(database, true)}.${escapeId(table, true)}${partition === null ? '' : ` PARTITION (${escapeId(partition, true)})`}`,
+        `SELECT ${at} AS part, COUNT(*) AS found FROM ${sqlName(database, table)}${partition === null ? '' : ` PARTITION (${sqlName(partition)})`}`,
     )
     .join(' UNION ALL ');
 

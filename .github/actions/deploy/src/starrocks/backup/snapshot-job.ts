@@ -1,4 +1,4 @@
-import { escapeId } from 'mysql2';
+import { sqlName } from '../quoting.ts';
 import type { SqlRow } from '../rows.ts';
 
 export interface Database {
@@ -110,8 +110,8 @@ export const backupStatement = (
   }: { readonly database: string; readonly snapshot: string; readonly repository: string },
   tables: readonly string[] | null,
 ): string =>
-  `BACKUP SNAPSHOT ${escapeId(database, true)}.${escapeId(snapshot, true)} TO ${escapeId(repository, true)}${
-    tables === null ? '' : ` ON (${tables.map(name => escapeId(name, true)).join(', ')})`
+  `BACKUP SNAPSHOT ${sqlName(database, snapshot)} TO ${sqlName(repository)}${
+    tables === null ? '' : ` ON (${tables.map(name => sqlName(name)).join(', ')})`
   }`;
 
 /** Returns the tables that a refusal names. */

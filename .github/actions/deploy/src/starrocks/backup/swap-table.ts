@@ -1,6 +1,6 @@
-import { escapeId } from 'mysql2';
 import { DeployError } from '../../error.ts';
 import { plural } from '../../world/plural.ts';
+import { sqlName } from '../quoting.ts';
 import { DATABASES, tablesStatement } from '../replicas.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 import { readAccounts, sameGrants } from './grants.ts';
@@ -20,7 +20,6 @@ interface Table {
 export async function exchange(sql: ClusterSql, table: Table, restored: string): Promise<number> {
   const { database, name } = table;
   const kept = `${name}${REPLACED}`;
-  const named = (one: string) => `${escapeId(database, true)}.${escapeId(one, true)}`;
   const id = (await idsOf(sql, table)).get(restored);
   // Rights belong to the id of a table, and stay with it under any name.
   const grants = sameGrants(await readAccounts(sql), database, name, restored);
@@ -33,8 +32,8 @@ export async function exchange(sql: ClusterSql, table: Table, restored: string):
     );
     if (failure !== null && (await idsOf(sql, table)).get(to) !== id) throw failure;
   };
-  if (restored !== kept) await give(kept, `ALTER TABLE ${named(restored)} RENAME ${escapeId(kept, true)}`);
-  await give(name, `ALTER TABLE ${named(name)} SWAP WITH ${escapeId(kept, true)}`);
+  if (restored !== kept) await give(kept, `ALTER TABLE ${sqlName(database, restored)} RENAME ${sqlName(kept)}`);
+  await give(name, `ALTER TABLE ${sqlName(database, name)} SWAP WITH ${sqlName(kept)}`);
   return grants.length;
 }
 
@@ -72,7 +71,7 @@ export async function rowsOf(sql: ClusterSql, database: string, name: string): P
 
 /** A routine load knows its table by the id. */
 export async function loadsInto(sql: ClusterSql, { database, name }: Table): Promise<string[]> {
-  const jobs = (await sql.ask(`SHOW ROUTINE LOAD FROM ${escapeId(database, true)}`)) ?? [];
+  const jobs = (await sql.ask(`SHOW ROUTINE LOAD FROM ${sqlName(database)}`)) ?? [];
   return jobs
     .filter(({ TableName: into }) => into === name)
     .map(
