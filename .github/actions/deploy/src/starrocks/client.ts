@@ -114,6 +114,8 @@ export async function openSql(
     ...(transport === 'tls' && { ssl: { rejectUnauthorized: false } }),
     connectTimeout: 0,
     dateStrings: true,
+    // No statement is prepared. By default, each connection would spend a millisecond on making room for 16,000.
+    maxPreparedStatements: 1,
   });
   const closed = new AbortController();
   const close = () => {
