@@ -68,6 +68,15 @@ test('JVM options, limits and kernel settings are compared; secrets are not show
   ]);
 });
 
+test('the JVM options that are compared are those that the start script uses', () => {
+  const later = fe({
+    conf: `${fe().conf}JAVA_OPTS_FOR_JDK_11 = "-Xmx4096m -XX:+UseG1GC -Dsun.security.krb5.debug=true"\n`,
+  });
+  expect(told(machine([fe()]), machine([fe()]), machine([later]))).toEqual([
+    'warning fe-settings: FEs differ in -Xmx: 8192m, but 4096m on 10.0.0.13.',
+  ]);
+});
+
 test('StarRocks without containers is named with what started it', () => {
   const plain = { container: null, home: '/home/sr/fe' };
   expect(told(machine([fe({ ...plain, unit: 'starrocks-fe.service' })]), machine([fe(plain)]))).toEqual([

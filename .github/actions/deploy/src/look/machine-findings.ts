@@ -3,6 +3,7 @@ import { HUGE_PAGES } from '../conditions/kernel.ts';
 import type { MachineSeen, MachinesSeen, RunningNode } from '../machine/machine-seen.ts';
 import { addressRange } from '../report/address-range.ts';
 import type { Settings } from '../starrocks/cluster-seen.ts';
+import { confValues, javaLine } from '../world/conf-values.ts';
 import { plural } from '../world/plural.ts';
 import { bad, type Finding, warning } from './findings.ts';
 import { differingSettings, worded } from './settings-differ.ts';
@@ -89,7 +90,7 @@ function differences(reached: Reached): Finding[] {
 
 /** Returns the settings that StarRocks itself does not show. */
 const settingsOf = ({ conf, limits, container }: RunningNode): Settings => ({
-  ...jvmOptions(/^\s*JAVA_OPTS\s*=\s*(.*?)\s*$/m.exec(conf ?? '')?.[1] ?? ''),
+  ...jvmOptions(javaLine(confValues(conf ?? '', {}))),
   'open files': limits.nofile,
   image: container?.image ?? 'no container',
 });
