@@ -3,7 +3,7 @@ import { causeInLog, diagnose } from '#deploy/diagnose/diagnose.ts';
 import type { ProbeAnswer } from '#deploy/machine/probe.ts';
 import { lookAt } from '#deploy/world/situation.ts';
 import { unknown, type World } from '#deploy/world/world.ts';
-import { cluster, deployed, emptyWorld, withMachine } from '../plan/worlds.ts';
+import { cluster, deployed, emptyWorld, silent, withContainer } from '../plan/worlds.ts';
 
 /** The end of a real FE's log with `edit_log_type = LOCALLY` in fe.conf. */
 const LOG = [
@@ -15,20 +15,12 @@ const NONE = 'no FE returned the leader’s rows';
 
 /** FEs on these machines end soon after each start, and so no FE leads. */
 function crashing(world: World, addresses: readonly string[]): World {
+  const ending = { state: 'restarting', restarts: 5, exit: { code: 255, oom_killed: false } } as const;
   const after = addresses.reduce(
-    (at, address) =>
-      withMachine(at, address, machine => ({
-        ...machine,
-        containers: machine.containers.map(one =>
-          one.service === 'starrocks-fe'
-            ? { ...one, state: 'restarting' as const, restarts: 5, exit: { code: 255, oom_killed: false } }
-            : one,
-        ),
-      })),
+    (at, address) => silent(withContainer(at, address, 'starrocks-fe', ending), `${address}/starrocks-fe`),
     world,
   );
-  const silent = addresses.map(address => [`${address}/starrocks-fe`, { known: true, value: false }] as const);
-  return { ...after, cluster: unknown(NONE), answers: { ...after.answers, ...Object.fromEntries(silent) } };
+  return { ...after, cluster: unknown(NONE) };
 }
 
 const logs = (...addresses: readonly string[]): Map<string, ProbeAnswer> =>

@@ -5,16 +5,13 @@ import type { ProbeAnswer } from '#deploy/machine/probe.ts';
 import { makePlan, type Wave } from '#deploy/plan/plan.ts';
 import { known, unknown, type World } from '#deploy/world/world.ts';
 import { good, wellMachine } from '../conditions/examined.ts';
-import { cluster, deployed, everything, holding, MOVING, stopped } from '../plan/worlds.ts';
+import { cluster, deployed, emptyWorld, everything, holding, MOVING, stopped } from '../plan/worlds.ts';
 
 const desired = cluster([{}, {}, { fe: null }]);
 const compiled = { cluster: desired, files: new Map() };
 const world: World = {
+  ...emptyWorld(desired),
   hosts: Object.fromEntries(desired.hosts.map(host => [host.address, known(wellMachine())])),
-  cluster: unknown('none yet'),
-  leaving: [],
-  answers: {},
-  switches: {},
 };
 
 const answer = (facts: Record<string, string> = {}, reach: Record<string, Reach> = {}): ProbeAnswer => ({

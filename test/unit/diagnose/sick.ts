@@ -4,7 +4,7 @@ import type { Diagnosis } from '#deploy/diagnose/diagnosis.ts';
 import type { ProbeAnswer } from '#deploy/machine/probe.ts';
 import type { BackendRow, Container, FrontendRow, HostWorld, World } from '#deploy/world/world.ts';
 import { known, unknown } from '#deploy/world/world.ts';
-import { cluster, deployed, withMachine } from '../plan/worlds.ts';
+import { cluster, deployed, rowsOf, withMachine } from '../plan/worlds.ts';
 
 export const desired = cluster([{}, {}, {}]);
 export const healthy = deployed(desired);
@@ -48,8 +48,7 @@ export function worldWith(key: string, sickness: Sickness): World {
       ),
     }),
   );
-  const rows = healthy.cluster.known ? healthy.cluster.value : null;
-  if (rows === null) throw new Error('the healthy world has rows');
+  const rows = rowsOf(healthy);
   const frontends = service === 'starrocks-fe' ? rowsWith(rows.frontends, address, sickness) : rows.frontends;
   const backends = service === 'starrocks-fe' ? rows.backends : rowsWith(rows.backends, address, sickness);
   return {

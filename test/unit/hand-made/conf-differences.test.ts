@@ -1,30 +1,18 @@
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { compile } from '#compiler/compile.ts';
 import { withConfDifferences } from '#deploy/hand-made/conf-differences.ts';
 import { containerDifferences, otherSpillFolder } from '#deploy/hand-made/container-differences.ts';
+import { confValues } from '#deploy/world/conf-values.ts';
 import { freshMachine } from '#deploy/world/fresh-world.ts';
 import { known, unknown } from '#deploy/world/world.ts';
+import { Compiled } from '../world/compiled.ts';
 
-const { files, clusterJson } = compile({
-  file: 'cluster.yaml',
-  text: 'cluster: analytics\nstarrocks: { version: 3.3.18 }\nmaster_host: 10.0.0.1\ndefault_replication_num: 1\nhosts:\n  - 10.0.0.1\n',
-  previous: null,
-});
-if (files === null || clusterJson === null) throw new Error('the sample does not compile');
-const own = new Map(
-  [...files].flatMap(([path, file]) =>
-    path.startsWith('hosts/10.0.0.1/') ? [[path.slice('hosts/10.0.0.1/'.length), Buffer.from(file.text)] as const] : [],
-  ),
-);
-const desired = { cluster: clusterJson, files: new Map([['10.0.0.1', own]]) };
-const compiled = own.get('conf/fe/fe.conf')?.toString('utf8') ?? '';
-const env = Object.fromEntries(
-  (own.get('starrocks-fe.env')?.toString('utf8') ?? '').split('\n').flatMap(line => {
-    const [name = '', value] = line.split('=');
-    return value === undefined ? [] : [[name, value]];
-  }),
-);
+const HOST = '10.0.0.1';
+const sample = new Compiled('default_replication_num: 1\n', { version: '3.3.18', hosts: [HOST], founder: HOST });
+const { desired } = sample;
+const compiled = sample.text(HOST, 'conf/fe/fe.conf');
+const envOf = (service: string) => Object.fromEntries(confValues(sample.text(HOST, `${service}.env`), {}));
+const env = envOf('starrocks-fe');
 
 const handMade = {
   ...{ service: 'starrocks-fe', id: 'x', image: 'y', state: 'running' as const, started_at: '', mounts: {} },
@@ -59,7 +47,7 @@ describe('the conf of a hand-made FE', () => {
   });
 
   it('loses nothing of a container that has the compiled mounts, or the usual ones', () => {
-    const { services } = parse(own.get('docker-compose.yml')?.toString('utf8') ?? '');
+    const { services } = parse(sample.text(HOST, 'docker-compose.yml'));
     const volumes: readonly string[] = services['starrocks-fe'].volumes;
     const ours = Object.fromEntries(volumes.map(volume => volume.split(':', 2).reverse()));
     expect(Object.keys(ours).length).toBeGreaterThan(5);
@@ -223,10 +211,8 @@ describe('the conf of a hand-made FE', () => {
 });
 
 describe('the conf of a hand-made BE', () => {
-  const ours = own.get('conf/be/be.conf')?.toString('utf8') ?? '';
-  const given = Object.fromEntries(
-    (own.get('starrocks-be.env')?.toString('utf8') ?? '').split('\n').map(line => line.split('=', 2)),
-  );
+  const ours = sample.text(HOST, 'conf/be/be.conf');
+  const given = envOf('starrocks-be');
   const told = (conf: string) => differences(conf, given, 'starrocks-be');
   const java = /^JAVA_OPTS\w* = .*$/m;
 

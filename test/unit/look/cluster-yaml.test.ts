@@ -1,34 +1,10 @@
 import { expect, test } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import { clusterYaml } from '#deploy/look/cluster-yaml.ts';
-import type { ContainerSeen, MachineSeen, MachinesSeen, RunningNode } from '#deploy/machine/machine-seen.ts';
+import type { MachineSeen, MachinesSeen, RunningNode } from '#deploy/machine/machine-seen.ts';
 import type { ClusterSeen } from '#deploy/starrocks/cluster-seen.ts';
 import { known, unknown } from '#deploy/world/world.ts';
-import { backend, cluster, disk, frontend } from './seen.ts';
-
-const container = (more: Partial<ContainerSeen> = {}): ContainerSeen => ({
-  ...{ name: 'sr', image: 'starrocks/fe-ubuntu:4.1.8', network: 'host', mounts: {}, env: {}, extra_hosts: [] },
-  ...more,
-});
-
-const node = (kind: 'fe' | 'be', more: Partial<RunningNode> = {}): RunningNode => ({
-  kind,
-  home: `/opt/starrocks/${kind}`,
-  container: container({
-    image: `starrocks/${kind}-ubuntu:4.1.8`,
-    mounts:
-      kind === 'fe'
-        ? { '/opt/starrocks/fe/meta': '/srv/starrocks/data/fe/meta' }
-        : { '/opt/starrocks/be/storage': '/data1/starrocks' },
-  }),
-  unit: '',
-  conf: kind === 'fe' ? 'JAVA_OPTS="-Xmx16384m -XX:+UseG1GC"\n' : 'mem_limit = 60%\n',
-  env: {},
-  limits: { nofile: '655350', nproc: '65535' },
-  ...{ user: '0:0', cpuset: '', memory_nodes: '' },
-  meta: kind === 'fe' ? { path: '/opt/starrocks/fe/meta', free: 5e10, total: 1e11 } : null,
-  ...more,
-});
+import { backend, cluster, container, disk, frontend, node } from './seen.ts';
 
 const machine = (...nodes: RunningNode[]): MachineSeen => ({ facts: {}, nodes, root: true });
 

@@ -2,26 +2,10 @@ import { expect, test } from 'vitest';
 import { machineFindings } from '#deploy/look/machine-findings.ts';
 import type { MachineSeen, RunningNode } from '#deploy/machine/machine-seen.ts';
 import { known, unknown } from '#deploy/world/world.ts';
+import { node } from './seen.ts';
 
-const fe = (more: Partial<RunningNode> = {}): RunningNode => ({
-  kind: 'fe',
-  home: '/opt/starrocks/fe',
-  container: {
-    name: 'sr-fe',
-    image: 'starrocks/fe-ubuntu:4.1.8',
-    network: 'host',
-    mounts: {},
-    env: {},
-    extra_hosts: [],
-  },
-  unit: '',
-  conf: 'JAVA_OPTS = "-Xmx8192m -XX:+UseG1GC -Dsun.security.krb5.debug=true"\n',
-  env: {},
-  limits: { nofile: '655350', nproc: '65535' },
-  ...{ user: '0:0', cpuset: '', memory_nodes: '' },
-  meta: { path: '/data/fe/meta', free: 50e9, total: 100e9 },
-  ...more,
-});
+const fe = (more: Partial<RunningNode> = {}): RunningNode =>
+  node('fe', { conf: 'JAVA_OPTS = "-Xmx8192m -XX:+UseG1GC -Dsun.security.krb5.debug=true"\n', ...more });
 
 const machine = (nodes: readonly RunningNode[], facts: Record<string, string> = {}): MachineSeen => ({
   facts: { last_oom_kill: '', swap_kib: '0', huge_pages: 'always [madvise] never', swappiness: '0', ...facts },

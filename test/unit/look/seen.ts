@@ -1,3 +1,4 @@
+import type { ContainerSeen, RunningNode } from '#deploy/machine/machine-seen.ts';
 import type { ClusterSeen, StorageDisk } from '#deploy/starrocks/cluster-seen.ts';
 import { type BackendRow, type FrontendRow, known } from '#deploy/world/world.ts';
 
@@ -46,6 +47,31 @@ export const disk = (more: Partial<StorageDisk> = {}): StorageDisk => ({
   used_percent: 41.2,
   free: '1.234 TB',
   total: '2.098 TB',
+  ...more,
+});
+
+export const container = (more: Partial<ContainerSeen> = {}): ContainerSeen => ({
+  ...{ name: 'sr', image: 'starrocks/fe-ubuntu:4.1.8', network: 'host', mounts: {}, env: {}, extra_hosts: [] },
+  ...more,
+});
+
+/** A node in a container that a person has started. */
+export const node = (kind: 'fe' | 'be', more: Partial<RunningNode> = {}): RunningNode => ({
+  kind,
+  home: `/opt/starrocks/${kind}`,
+  container: container({
+    image: `starrocks/${kind}-ubuntu:4.1.8`,
+    mounts:
+      kind === 'fe'
+        ? { '/opt/starrocks/fe/meta': '/srv/starrocks/data/fe/meta' }
+        : { '/opt/starrocks/be/storage': '/data1/starrocks' },
+  }),
+  unit: '',
+  conf: kind === 'fe' ? 'JAVA_OPTS="-Xmx16384m -XX:+UseG1GC"\n' : 'mem_limit = 60%\n',
+  env: {},
+  limits: { nofile: '655350', nproc: '65535' },
+  ...{ user: '0:0', cpuset: '', memory_nodes: '' },
+  meta: kind === 'fe' ? { path: '/opt/starrocks/fe/meta', free: 5e10, total: 1e11 } : null,
   ...more,
 });
 

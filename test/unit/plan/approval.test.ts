@@ -5,13 +5,12 @@ import { impacts } from '#deploy/plan/impact.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
 import { stepTitle } from '#deploy/world/step.ts';
 import type { World } from '#deploy/world/world.ts';
-import { cluster, deployed, everything, meets, stopped } from './worlds.ts';
+import { cluster, deployed, everything, meets, plannedSteps, stopped } from './worlds.ts';
 
 const before = cluster([{}, {}, {}]);
 const changed = cluster([{ be_conf: 'new' }, { be_conf: 'new' }, {}]);
 
 const planOf = (desired: ClusterJson, world: World) => makePlan(desired, world, everything);
-const stepsOf = (desired: ClusterJson, world: World) => planOf(desired, world).waves.flatMap(wave => wave.steps);
 
 describe('what was approved', () => {
   const approval = approvalOf(changed, planOf(changed, deployed(before)));
@@ -26,24 +25,24 @@ describe('what was approved', () => {
   });
 
   it('covers any part of it: another run has done the rest', () => {
-    const [, ...rest] = stepsOf(changed, deployed(before)).filter(step => step.action === 'restart');
+    const [, ...rest] = plannedSteps(changed, deployed(before)).filter(step => step.action === 'restart');
     expect(beyond(approval, changed, rest)).toEqual([]);
   });
 
   it('covers a start where a restart was approved: the node has died meanwhile', () => {
-    const steps = stepsOf(changed, stopped(deployed(before), '10.0.0.1', 'starrocks-be'));
+    const steps = plannedSteps(changed, stopped(deployed(before), '10.0.0.1', 'starrocks-be'));
     expect(steps.map(stepTitle)).toContain('start starrocks-be on 10.0.0.1');
     expect(beyond(approval, changed, steps)).toEqual([]);
   });
 
   it('does not cover another service, another digest, or another machine', () => {
     const more = cluster([{ be_conf: 'newer', fe_conf: 'x' }, { be_conf: 'new' }, {}]);
-    expect(beyond(approval, more, stepsOf(more, deployed(before))).map(stepTitle)).toEqual([
+    expect(beyond(approval, more, plannedSteps(more, deployed(before))).map(stepTitle)).toEqual([
       'restart starrocks-be on 10.0.0.1',
       'restart starrocks-fe on 10.0.0.1',
     ]);
     const stranger = stopped(deployed(before), '10.0.0.3', 'starrocks-be');
-    expect(beyond(approval, changed, stepsOf(changed, stranger)).map(stepTitle)).toEqual([
+    expect(beyond(approval, changed, plannedSteps(changed, stranger)).map(stepTitle)).toEqual([
       'start starrocks-be on 10.0.0.3',
     ]);
   });
@@ -73,7 +72,7 @@ describe('what was approved', () => {
   it('covers an outage only when that was shown, and the same step without one as well', () => {
     const small = (fe_conf: string) => cluster([{ fe_conf }], { allow_outage: true, default_replication_num: 1 });
     const [was, desired] = [small(''), small('x')];
-    const steps = stepsOf(desired, deployed(was));
+    const steps = plannedSteps(desired, deployed(was));
     const outages = steps.flatMap(step => step.outage ?? []);
     expect(outages.length).toBe(1);
     const shown = approvalOf(desired, planOf(desired, deployed(was)));

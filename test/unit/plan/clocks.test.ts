@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { up, view } from '#deploy/world/situation.ts';
-import { known, type World } from '#deploy/world/world.ts';
-import { cluster, deployed, everything } from './worlds.ts';
+import { cluster, deployed, everything, withMachine, withRows } from './worlds.ts';
 
 const desired = cluster([{}, {}, { fe: null }]);
 
@@ -18,28 +17,13 @@ interface Restart {
 
 /** Whether the BE of 10.0.0.3, started at 12:00:00 before, counts as back after this run restarted it. */
 function back({ start, heard, container, ahead }: Restart): boolean {
-  const world = deployed(desired);
-  const [machine, { cluster: rows }] = [world.hosts['10.0.0.3'], world];
-  if (machine?.known !== true || !rows.known) throw new Error('the model has forgotten its cluster');
-  const now: World = {
-    ...world,
-    hosts: {
-      ...world.hosts,
-      '10.0.0.3': known({
-        ...machine.value,
-        clock_skew_ms: ahead * 1000,
-        containers: machine.value.containers.map(one => ({ ...one, started_at: `2026-12-17T${container}.5Z` })),
-      }),
-    },
-    cluster: known({
-      ...rows.value,
-      backends: rows.value.backends.map(row => ({
-        ...row,
-        last_start_time: `2026-12-17 ${start}`,
-        last_heartbeat: `2026-12-17 ${heard}`,
-      })),
-    }),
-  };
+  const started = withMachine(deployed(desired), '10.0.0.3', machine => ({
+    ...machine,
+    clock_skew_ms: ahead * 1000,
+    containers: machine.containers.map(one => ({ ...one, started_at: `2026-12-17T${container}.5Z` })),
+  }));
+  const times = { last_start_time: `2026-12-17 ${start}`, last_heartbeat: `2026-12-17 ${heard}` };
+  const now = withRows(started, rows => ({ ...rows, backends: rows.backends.map(row => ({ ...row, ...times })) }));
   const memory = {
     started: { '10.0.0.3/starrocks-be': { start_time: '2026-12-17 12:00:00' } },
     unhealthy_before: null,

@@ -12,6 +12,7 @@ import {
   everything,
   type HostSketch,
   meets,
+  plannedStatements,
   rowsOf,
   stopped,
   story,
@@ -27,10 +28,7 @@ const lake = (nodes: readonly string[]): HostSketch[] => [
 
 const cnOn = (host: number): string => `starrocks-cn on 10.0.0.${host}`;
 
-const statements = (world: World, desired = cluster(lake(['a']))) =>
-  makePlan(desired, world, everything).waves.flatMap(({ steps }) =>
-    steps.flatMap(({ operations }) => operations.flatMap(one => (one.kind === 'sql' ? [one.statement] : []))),
-  );
+const statements = (world: World, desired = cluster(lake(['a']))) => plannedStatements(desired, world);
 
 it('adds a compute node with the BEs, as what it is', () => {
   const desired = cluster(lake(['a']));

@@ -9,7 +9,9 @@ import {
   deployed,
   everything,
   type HostSketch,
+  machineOf,
   meets,
+  prepared,
   rowsOf,
   stopped,
   story,
@@ -17,14 +19,8 @@ import {
   withMachine,
 } from './worlds.ts';
 
-const prepared = (...hosts: number[]) => hosts.map(host => `prepare 10.0.0.${host}`);
 const later = (code: string, ...hosts: number[]) => hosts.map(host => `later: ${code} 10.0.0.${host}`);
 const two = { default_replication_num: 2 };
-
-const filesOf = (world: World, host: string) => {
-  const answer = world.hosts[host];
-  return answer?.known === true ? answer.value.files : {};
-};
 
 describe('where each restart of a BE is an outage, because tablets have two replicas', () => {
   const was = cluster([{}, {}, {}], two);
@@ -47,8 +43,8 @@ describe('where each restart of a BE is an outage, because tablets have two repl
       hint: 'Write `allow_outage: true` into cluster.yaml if that is acceptable now, or add machines first.',
     });
     // Docker may start the old container again, which must find its own files.
-    expect(filesOf(end, '10.0.0.1')).toMatchObject({ 'app.env': 'app-y', 'starrocks-be.env': 'be-0-' });
-    expect(filesOf(end, '10.0.0.3')).toMatchObject({ 'app.env': 'app-y', 'starrocks-be.env': 'be-0-x' });
+    expect(machineOf(end, '10.0.0.1').files).toMatchObject({ 'app.env': 'app-y', 'starrocks-be.env': 'be-0-' });
+    expect(machineOf(end, '10.0.0.3').files).toMatchObject({ 'app.env': 'app-y', 'starrocks-be.env': 'be-0-x' });
     expect(story(desired, end)).toEqual([later('E_OUTAGE', 1, 2)]);
   });
 
@@ -100,7 +96,7 @@ describe('a release change with a restart that has to wait', () => {
     const { end } = unfold(desired, down, everything);
     const { frontends, backends } = rowsOf(end);
     expect(new Set([...frontends, ...backends].map(row => row.version))).toEqual(new Set(['3.3.18']));
-    expect(filesOf(end, '10.0.0.3')).toEqual(filesOf(before, '10.0.0.3'));
+    expect(machineOf(end, '10.0.0.3').files).toEqual(machineOf(before, '10.0.0.3').files);
   });
 });
 

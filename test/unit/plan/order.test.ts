@@ -4,10 +4,17 @@ import { withFe } from '#deploy/world/change-world.ts';
 import { holds } from '#deploy/world/gates.ts';
 import { view } from '#deploy/world/situation.ts';
 import { known, unknown, type World } from '#deploy/world/world.ts';
-import { becomes, cluster, deployed, everything, meets, stopped, story, withMachine, withRows } from './worlds.ts';
-
-const withoutBackendRow = (world: World, host: string): World =>
-  withRows(world, rows => ({ ...rows, backends: rows.backends.filter(row => row.host !== host) }));
+import {
+  becomes,
+  cluster,
+  deployed,
+  everything,
+  meets,
+  stopped,
+  story,
+  withMachine,
+  withoutBackends,
+} from './worlds.ts';
 
 const wiped = (world: World, host: string): World =>
   withMachine(stopped(world, host, 'starrocks-fe'), host, machine =>
@@ -77,14 +84,14 @@ describe('a BE that nobody registered', () => {
   const newer = cluster([{}, {}, {}], { version: '3.4.10' });
 
   it('is registered as it is while the release changes, and gets the new one in its turn', () => {
-    const lines = story(newer, withoutBackendRow(meets(newer, deployed(was)), '10.0.0.2'));
+    const lines = story(newer, withoutBackends(meets(newer, deployed(was)), '10.0.0.2'));
     expect(first(lines, 'register starrocks-be on 10.0.0.2')).toBeLessThan(first(lines, 'switch tablet balancing off'));
     expect(lines.flat()).toContain('upgrade starrocks-be on 10.0.0.2');
   });
 
   it('is started as it was before a downgrade of the FEs', () => {
     const silent = stopped(meets(was, deployed(newer)), '10.0.0.2', 'starrocks-be');
-    const { waves } = makePlan(was, withoutBackendRow(silent, '10.0.0.2'), everything);
+    const { waves } = makePlan(was, withoutBackends(silent, '10.0.0.2'), everything);
     const added = waves.find(wave => wave.title === 'add BEs')?.steps[0];
     expect(added?.operations.map(one => one.kind)).toEqual(['restart', 'sql']);
   });

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { next } from '#deploy/plan/next.ts';
 import { makePlan, unfold } from '#deploy/plan/plan.ts';
+import { ledBy } from '#deploy/world/change-world.ts';
 import { firstMemory, view } from '#deploy/world/situation.ts';
 import { type Container, type HostWorld, known, unknown, type World } from '#deploy/world/world.ts';
 import {
@@ -12,12 +13,17 @@ import {
   emptyWorld,
   everything,
   meets,
+  prepared,
+  rowsOf,
+  silent,
   stopped,
   story,
   uploaded,
   withBackends,
+  withContainer,
   withMachine,
   withRows,
+  withUnhealthy,
 } from './worlds.ts';
 
 const three = [{}, {}, {}];
@@ -25,11 +31,6 @@ const container = (service: string, state: Container['state']): Container => ({
   ...{ service, state, digest: 'x', image: '', image_id: '', health: 'starting', started_at: '', restarts: 0 },
   mounts: {},
 });
-const silent = (world: World, key: string): World => ({
-  ...world,
-  answers: { ...world.answers, [key]: known(false) },
-});
-const prepared = (...hosts: number[]) => hosts.map(host => `prepare 10.0.0.${host}`);
 
 describe('first bootstrap', () => {
   const backends = (...hosts: number[]) => hosts.map(host => `add starrocks-be on 10.0.0.${host}`);
@@ -208,13 +209,7 @@ describe('a deployed cluster', () => {
   });
 
   it('gets BEs restarted in waves of one, then followers one by one, and the live leader last', () => {
-    const before = deployed(cluster(three));
-    const rows = before.cluster.known ? before.cluster.value : undefined;
-    const frontends = rows?.frontends.map(row => ({
-      ...row,
-      role: row.host === '10.0.0.2' ? ('LEADER' as const) : ('FOLLOWER' as const),
-    }));
-    const elsewhere = { ...before, cluster: known({ ...rows, leader: '10.0.0.2', frontends } as never) };
+    const elsewhere = ledBy(deployed(cluster(three)), '10.0.0.2');
     const desired = cluster(three.map(() => ({ fe_conf: 'x', be_conf: 'y' })));
     expect(story(desired, elsewhere)).toEqual([
       prepared(1, 2, 3),
@@ -306,10 +301,7 @@ describe('a deployed cluster', () => {
 it('refuses a disk that is taken away, with the way there is', () => {
   const desired = cluster(three);
   const mounts = { '/opt/starrocks/be/storage-1': '/data/disk2' };
-  const world = withMachine(deployed(desired), '10.0.0.3', machine => ({
-    ...machine,
-    containers: machine.containers.map(one => (one.service === 'starrocks-be' ? { ...one, mounts } : one)),
-  }));
+  const world = withContainer(deployed(desired), '10.0.0.3', 'starrocks-be', { mounts });
   const { waves, waiting } = makePlan(desired, world, everything);
   expect([waves, waiting.map(({ code, host }) => [code, host])]).toEqual([[], [['E_DATA_MOVED', '10.0.0.3']]]);
   expect(waiting[0]?.message).toContain('keeps data in /data/disk2, but cluster.yaml says nothing about that folder');
@@ -376,8 +368,7 @@ describe('what is down', () => {
   it('is waited for by the next BE until its tablets are whole again', () => {
     const desired = cluster([{ be_conf: 'x' }, {}, {}]);
     const world = meets(desired, deployed(cluster(three)));
-    if (!world.cluster.known) throw new Error('a deployed cluster has rows');
-    const cloning = { ...world, cluster: known({ ...world.cluster.value, unhealthy_tablets: 4 }) };
+    const cloning = withUnhealthy(world, 4);
     const memory = { started: {}, unhealthy_before: 0 };
     const ready = withMachine(cloning, '10.0.0.1', machine => ({
       ...machine,
@@ -521,8 +512,7 @@ const undone = (desired: ClusterJson, world: World) => {
 describe('refusals, before anything is touched', () => {
   const desired = cluster(three);
   const base = deployed(desired);
-  const rows = base.cluster.known ? base.cluster.value : undefined;
-  if (rows === undefined) throw new Error('a deployed cluster has rows');
+  const rows = rowsOf(base);
 
   it.each([
     [
@@ -738,8 +728,7 @@ describe('a plan digest', () => {
   it('covers what is to be done, not who leads', () => {
     const desired = cluster([{}, { be_conf: 'x' }, {}]);
     const world = deployed(cluster(three));
-    const rows = world.cluster.known ? world.cluster.value : undefined;
-    const elsewhere = { ...world, cluster: known({ ...rows, leader: '10.0.0.3' } as never) };
+    const elsewhere = withRows(world, rows => ({ ...rows, leader: '10.0.0.3' }));
     const digest = makePlan(desired, world, everything).digest;
     expect(makePlan(desired, elsewhere, everything).digest).toBe(digest);
     expect(makePlan(cluster([{}, { be_conf: 'y' }, {}]), world, everything).digest).not.toBe(digest);

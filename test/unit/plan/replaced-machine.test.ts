@@ -12,12 +12,12 @@ import {
   story,
   uploaded,
   withBackends,
-  withRows,
+  withUnhealthy,
 } from './worlds.ts';
 
 const before = deployed(cluster([{}, {}, {}]));
 const desired = cluster([{ be_conf: 'x' }, {}, {}]);
-const torn = (world: World): World => withRows(world, rows => ({ ...rows, unhealthy_tablets: 30 }));
+const torn = (world: World): World => withUnhealthy(world, 30);
 
 /** The third machine died, and a new one has its address. */
 const replaced = (): World => {

@@ -1,10 +1,12 @@
 import type { BeService, ClusterJson, CompiledHost, FeService, ToolService } from '#compiler/contract/cluster-json.ts';
-import { unfold } from '#deploy/plan/plan.ts';
+import { makePlan, unfold } from '#deploy/plan/plan.ts';
 import { freshMachine, freshWorld } from '#deploy/world/fresh-world.ts';
 import { leavingBetween } from '#deploy/world/leaving-between.ts';
 import { convergeAll } from '#deploy/world/situation.ts';
+import type { Statement } from '#deploy/world/sql-operations.ts';
+import type { Step } from '#deploy/world/step.ts';
 import { stepTitle } from '#deploy/world/step.ts';
-import type { BackendRow, ClusterRows, HostWorld, World } from '#deploy/world/world.ts';
+import type { BackendRow, ClusterRows, Container, FrontendRow, HostWorld, World } from '#deploy/world/world.ts';
 import { known } from '#deploy/world/world.ts';
 
 export const everything = convergeAll;
@@ -198,24 +200,54 @@ export const withBackends = (world: World, host: string, change: Partial<Backend
     backends: rows.backends.map(row => (row.host === host ? { ...row, ...change } : row)),
   }));
 
-export function withMachine(world: World, address: string, change: (machine: HostWorld) => HostWorld): World {
+/** The FEs of the chosen machines, their rows changed. */
+export const withFrontends = (world: World, isChosen: (host: string) => boolean, change: Partial<FrontendRow>): World =>
+  withRows(world, rows => ({
+    ...rows,
+    frontends: rows.frontends.map(row => (isChosen(row.host) ? { ...row, ...change } : row)),
+  }));
+
+/** Somebody dropped the FE of this machine by hand. */
+export const withoutFrontend = (world: World, host: string): World =>
+  withRows(world, rows => ({ ...rows, frontends: rows.frontends.filter(row => row.host !== host) }));
+
+export const withoutBackends = (world: World, host: string): World =>
+  withRows(world, rows => ({ ...rows, backends: rows.backends.filter(row => row.host !== host) }));
+
+export const withUnhealthy = (world: World, unhealthy_tablets: number): World =>
+  withRows(world, rows => ({ ...rows, unhealthy_tablets }));
+
+export function machineOf(world: World, address: string): HostWorld {
   const answer = world.hosts[address];
   if (answer?.known !== true) throw new Error(`${address} is not known`);
-  return { ...world, hosts: { ...world.hosts, [address]: known(change(answer.value)) } };
+  return answer.value;
 }
+
+export const withMachine = (world: World, address: string, change: (machine: HostWorld) => HostWorld): World => ({
+  ...world,
+  hosts: { ...world.hosts, [address]: known(change(machineOf(world, address))) },
+});
+
+export const withContainer = (world: World, address: string, service: string, change: Partial<Container>): World =>
+  withMachine(world, address, machine => ({
+    ...machine,
+    containers: machine.containers.map(one => (one.service === service ? { ...one, ...change } : one)),
+  }));
+
+/** The node with this `address/service` does not answer. */
+export const silent = (world: World, key: string): World => ({
+  ...world,
+  answers: { ...world.answers, [key]: known(false) },
+});
 
 /** A container that is there and does not run, and its node's silence. */
 export function stopped(world: World, address: string, service: string): World {
-  const still = withMachine(world, address, machine => ({
-    ...machine,
-    containers: machine.containers.map(one => (one.service === service ? { ...one, state: 'exited' as const } : one)),
-  }));
-  const silent = { ...still, answers: { ...still.answers, [`${address}/${service}`]: known(false) } };
-  if (!silent.cluster.known) return silent;
-  const rows = silent.cluster.value;
+  const still = silent(withContainer(world, address, service, { state: 'exited' }), `${address}/${service}`);
+  if (!still.cluster.known) return still;
+  const rows = still.cluster.value;
   const fe = service === 'starrocks-fe';
   return {
-    ...silent,
+    ...still,
     cluster: known({
       ...rows,
       leader: fe && rows.leader === address ? null : rows.leader,
@@ -239,15 +271,13 @@ export function heardAt(world: World, time: string, late: Readonly<Record<string
 }
 
 /** Somebody dropped an FE and added it again: its row has a new name, and its metadata has the old one. */
-export const addedAgain = (world: World, host: string): World => {
-  const silent = { ...world, answers: { ...world.answers, [`${host}/starrocks-fe`]: known(false) } };
-  return withRows(silent, rows => ({
+export const addedAgain = (world: World, host: string): World =>
+  withRows(silent(world, `${host}/starrocks-fe`), rows => ({
     ...rows,
     frontends: rows.frontends.map(row =>
       row.host === host ? { ...row, name: `${row.name}_2`, alive: false, join: false, last_heartbeat: null } : row,
     ),
   }));
-};
 
 /** Every machine has the new files, and none has moved them into place. */
 export const uploaded = (desired: ClusterJson, world: World): World =>
@@ -257,14 +287,25 @@ export const uploaded = (desired: ClusterJson, world: World): World =>
   );
 
 /** A plan as a person reads it: waves in order, each a list of titles, and then what is refused or left for later. */
-export function story(desired: ClusterJson, world: World): string[][] {
-  const { waves, problems, waiting } = unfold(desired, world, everything);
+export function story(desired: ClusterJson, world: World, request = everything): string[][] {
+  const { waves, problems, waiting } = unfold(desired, world, request);
   return [
     ...waves.map(wave => wave.steps.map(step => stepTitle(step))),
     ...(problems.length > 0 ? [problems.map(problem => problem.code)] : []),
     ...(waiting.length > 0 ? [waiting.map(({ code, host }) => `later: ${code} ${host}`)] : []),
   ];
 }
+
+/** The first wave of a story, on the machines with these numbers. */
+export const prepared = (...hosts: number[]) => hosts.map(host => `prepare 10.0.0.${host}`);
+
+export const plannedSteps = (desired: ClusterJson, world: World, request = everything): Step[] =>
+  makePlan(desired, world, request).waves.flatMap(wave => wave.steps);
+
+export const plannedStatements = (desired: ClusterJson, world: World, request = everything): Statement[] =>
+  plannedSteps(desired, world, request).flatMap(({ operations }) =>
+    operations.flatMap(one => (one.kind === 'sql' ? [one.statement] : [])),
+  );
 
 /** The same world, in which this machine has the address of clients. */
 export const holding = (world: World, address: string): World =>

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { type Bounds, type Exploration, explore } from '#deploy/prove/explore.ts';
-import { type BackendRow, known, type World } from '#deploy/world/world.ts';
+import type { BackendRow, World } from '#deploy/world/world.ts';
 import {
   addedAgain,
   becomes,
@@ -16,6 +16,7 @@ import {
   uploaded,
   withBackends,
   withMachine,
+  withoutFrontend,
 } from '../plan/worlds.ts';
 
 const three: HostSketch[] = [{}, {}, {}];
@@ -50,12 +51,6 @@ const withoutStorage = (world: World, host: string): World =>
     ...machine,
     be: { 'starrocks-be': { storage: 'empty', cluster_id: null, member: 'new' } },
   }));
-
-const droppedByHand = (world: World, host: string): World => {
-  if (!world.cluster.known) throw new Error(world.cluster.reason);
-  const rows = world.cluster.value;
-  return { ...world, cluster: known({ ...rows, frontends: rows.frontends.filter(row => row.host !== host) }) };
-};
 
 /** FEs without BEs and BEs without FEs, each with this conf. */
 const fiveAndSix = (conf: string) =>
@@ -136,7 +131,7 @@ const SITUATIONS: readonly (readonly [what: string, states: number, ClusterJson,
   ['replaces a machine by another', 5000, ...leaves(cluster([...three, be]), cluster([{}, {}, be, {}]))],
   ['upgrades', 13_000, newer, meets(newer, deployed(plain))],
   ['downgrades', 17_000, plain, meets(plain, deployed(newer))],
-  ['finds an FE that somebody dropped', 1000, plain, droppedByHand(deployed(plain), '10.0.0.1')],
+  ['finds an FE that somebody dropped', 1000, plain, withoutFrontend(deployed(plain), '10.0.0.1')],
   ['finds an FE that somebody dropped and added again', 1000, plain, addedAgain(deployed(plain), '10.0.0.3')],
 ];
 

@@ -4,7 +4,17 @@ import { violations } from '#deploy/prove/invariants.ts';
 import { prove } from '#deploy/prove/prove.ts';
 import type { Step } from '#deploy/world/step.ts';
 import { unknown } from '#deploy/world/world.ts';
-import { cluster, deployed, emptyWorld, everything, meets, stopped, withMachine, withRows } from '../plan/worlds.ts';
+import {
+  cluster,
+  deployed,
+  emptyWorld,
+  everything,
+  meets,
+  plannedSteps,
+  stopped,
+  withMachine,
+  withRows,
+} from '../plan/worlds.ts';
 
 const three = cluster([{}, {}, {}]);
 const changed = cluster([{}, {}, {}].map(() => ({ fe_conf: 'x', be_conf: 'x' })));
@@ -49,7 +59,7 @@ describe('a plan', () => {
   });
 
   it('that takes two followers at once would be named', () => {
-    const steps = makePlan(changed, world, everything).waves.flatMap(wave => wave.steps);
+    const steps = plannedSteps(changed, world);
     const frontends = steps.filter(step => step.action === 'restart' && step.service === 'starrocks-fe');
     expect(violations(changed, { world, away: {} }, frontends)).toEqual([
       'the majority of followers is lost: 0 of 3 would be up, and 2 are needed',
@@ -79,7 +89,7 @@ describe('a plan', () => {
       ...machine,
       fe: { ...machine.fe, meta: 'empty', cluster_id: null },
     }));
-    const steps = makePlan(alone, emptyWorld(alone), everything).waves.flatMap(wave => wave.steps);
+    const steps = plannedSteps(alone, emptyWorld(alone));
     const met = { world: { ...lost, cluster: unknown('no FE answers') }, away: {} };
     expect(
       violations(

@@ -18,14 +18,12 @@ import {
   stopped,
   withMachine,
   withRows,
+  withUnhealthy,
 } from '../plan/worlds.ts';
 
 const replicas = { default_replication_num: 5 };
 const five = cluster([{}, {}, {}, { fe: null }, { fe: null }], replicas);
 const newer = cluster([{}, {}, {}, { fe: null }, { fe: null }], { ...replicas, version: '3.4.10' });
-
-const withUnhealthy = (world: World, unhealthy_tablets: number): World =>
-  withRows(world, rows => ({ ...rows, unhealthy_tablets }));
 
 /** What the checker says of the planner's own way, without any fault. */
 function expectNoStory(desired: ClusterJson, world: World): void {

@@ -3,7 +3,7 @@ import { makePlan } from '#deploy/plan/plan.ts';
 import type { Request } from '#deploy/world/situation.ts';
 import { stepTitle } from '#deploy/world/step.ts';
 import { type HandMade, unknown, type World } from '#deploy/world/world.ts';
-import { cluster, deployed, everything, stopped, withMachine } from '../plan/worlds.ts';
+import { cluster, deployed, everything, stopped, withMachine, withRows } from '../plan/worlds.ts';
 
 const desired = cluster([{}, {}, {}]);
 const adopt: Request = { ...everything, intent: 'adopt' };
@@ -37,11 +37,10 @@ function byHand(change: (hand: HandMade) => HandMade = hand => hand): World {
       ),
     }));
   }
-  const backends = world.cluster.known
-    ? world.cluster.value.backends.map(row => ({ ...row, be_port: 9060, http_port: 8040, brpc_port: 8060 }))
-    : [];
-  if (!world.cluster.known) throw new Error('no rows');
-  return { ...world, cluster: { known: true, value: { ...world.cluster.value, backends } } };
+  return withRows(world, rows => ({
+    ...rows,
+    backends: rows.backends.map(row => ({ ...row, be_port: 9060, http_port: 8040, brpc_port: 8060 })),
+  }));
 }
 
 describe('adopt', () => {

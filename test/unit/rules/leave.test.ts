@@ -20,10 +20,7 @@ const four = cluster([{}, {}, {}, { fe: null }]);
 const three = cluster([{}, {}, {}]);
 
 const withTablets = (world: World, host: string, tablet_num: number): World =>
-  withRows(world, rows => ({
-    ...rows,
-    backends: rows.backends.map(row => (row.host === host ? { ...row, tablet_num } : row)),
-  }));
+  withBackends(world, host, { tablet_num });
 
 describe('a BE whose storage is gone', () => {
   const all = cluster([{}, {}, {}, {}]);

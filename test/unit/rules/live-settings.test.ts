@@ -7,7 +7,7 @@ import { settingsToChange } from '#deploy/repository/settings-to-change.ts';
 import { convergeAll, type Request } from '#deploy/world/situation.ts';
 import type { Step } from '#deploy/world/step.ts';
 import type { World } from '#deploy/world/world.ts';
-import { withMachine } from '../plan/worlds.ts';
+import { plannedSteps, withContainer } from '../plan/worlds.ts';
 import { Compiled } from '../world/compiled.ts';
 
 const slow = (ms: number, more = '') => new Compiled(`defaults: { fe_conf: { qe_slow_log_ms: ${ms} ${more} } }\n`);
@@ -17,8 +17,7 @@ const meets = (to: Compiled, from = before): World => {
   const world = to.runningAs(from);
   return { ...world, ...settingsToChange(to.desired, world) };
 };
-const steps = (world = meets(after), request: Request = convergeAll): Step[] =>
-  makePlan(cluster, world, request).waves.flatMap(wave => wave.steps);
+const steps = (world = meets(after), request: Request = convergeAll): Step[] => plannedSteps(cluster, world, request);
 const told = (all: readonly Step[]) =>
   all.filter(({ action }) => action !== 'prepare').map(one => `${one.action} ${one.host}: ${one.reason}`);
 const hosts = ['192.168.1.10', '192.168.1.11', '192.168.1.12'];
@@ -45,22 +44,13 @@ describe('settings that StarRocks takes live', () => {
 
   it('restart a node that has refused them', () => {
     const digest = cluster.hosts[0]?.fe?.digest ?? '';
-    const world = withMachine(meets(after), first, machine => ({
-      ...machine,
-      containers: machine.containers.map(one => (one.service === 'starrocks-fe' ? { ...one, declines: digest } : one)),
-    }));
+    const world = withContainer(meets(after), first, 'starrocks-fe', { declines: digest });
     expect(told(steps(world)).filter(one => one.startsWith('restart'))).toEqual([expect.stringContaining(first)]);
   });
 
   it('get their old values back without a restart if a killed run has set them and cluster.yaml changes back', () => {
     const world = hosts.reduce(
-      (at, host) =>
-        withMachine(at, host, machine => ({
-          ...machine,
-          containers: machine.containers.map(one =>
-            one.service === 'starrocks-fe' ? { ...one, changing: ['qe_slow_log_ms'] } : one,
-          ),
-        })),
+      (at, host) => withContainer(at, host, 'starrocks-fe', { changing: ['qe_slow_log_ms'] }),
       before.runningAs(before),
     );
     const back = { ...world, ...settingsToChange(before.desired, world) };
@@ -87,10 +77,7 @@ describe('settings that StarRocks takes live', () => {
   });
 
   it('restart a node whose container is not the one that was compared', () => {
-    const other = withMachine(meets(after), first, machine => ({
-      ...machine,
-      containers: machine.containers.map(one => (one.service === 'starrocks-fe' ? { ...one, digest: 'x' } : one)),
-    }));
+    const other = withContainer(meets(after), first, 'starrocks-fe', { digest: 'x' });
     expect(told(steps(other)).filter(one => one.startsWith('restart'))).toEqual([expect.stringContaining(first)]);
   });
 

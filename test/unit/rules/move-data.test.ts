@@ -13,12 +13,14 @@ import {
   deployed,
   everything,
   meets,
+  plannedSteps,
   rowsOf,
   stopped,
   story,
   withBackends,
   withMachine,
   withRows,
+  withUnhealthy,
 } from '../plan/worlds.ts';
 
 const three = cluster([{}, {}, {}]);
@@ -97,7 +99,7 @@ describe('data of BEs that is to be on another disk', () => {
     const { waves } = unfold(moved, before, everything);
     const arrived = waves.find(wave => wave.steps[0]?.action === 'rename')?.meets ?? before;
     const waits = (change: Partial<BackendRow>): boolean => {
-      const world = withRows(withBackends(arrived, '10.0.0.1', change), rows => ({ ...rows, unhealthy_tablets: 40 }));
+      const world = withUnhealthy(withBackends(arrived, '10.0.0.1', change), 40);
       return next(lookAt(moved, world)).kind === 'wait';
     };
     const started = { last_start_time: '2026-01-01 00:00:01' };
@@ -109,7 +111,7 @@ describe('data of BEs that is to be on another disk', () => {
   });
 
   it('would be called lost by the proof if a BE started without its last files', () => {
-    const steps = makePlan(moved, before, everything).waves.flatMap(wave => wave.steps);
+    const steps = plannedSteps(moved, before);
     const move = steps.find(({ action }) => action === 'move');
     if (move === undefined) throw new Error('nothing moves');
     const careless = { ...move, operations: move.operations.slice(1) };
@@ -119,7 +121,7 @@ describe('data of BEs that is to be on another disk', () => {
   });
 
   it('may not go below a disk that is not mounted, says the proof', () => {
-    const steps = makePlan(moved, before, everything).waves.flatMap(wave => wave.steps);
+    const steps = plannedSteps(moved, before);
     const absent = on(before, '10.0.0.1', { unmounted: [TO] });
     const wrong = steps
       .filter(({ host, service }) => host === '10.0.0.1' && service === be)
@@ -128,7 +130,7 @@ describe('data of BEs that is to be on another disk', () => {
   });
 
   it('may not get another name, says the proof, while a BE uses it', () => {
-    const steps = makePlan(moved, before, everything).waves.flatMap(wave => wave.steps);
+    const steps = plannedSteps(moved, before);
     const rename = steps.filter(({ action }) => action === 'rename').slice(0, 1);
     const early = on(before, '10.0.0.1', { copies: [copy('near')] });
     expect(violations(moved, { world: early, away: {} }, rename)).toEqual([

@@ -6,7 +6,16 @@ import { prove } from '#deploy/prove/prove.ts';
 import { servicesOf } from '#deploy/world/place.ts';
 import { asDeclared, asRegistered } from '#deploy/world/registered.ts';
 import { type HostWorld, known, unknown, type World } from '#deploy/world/world.ts';
-import { cluster, deployed, everything, rowsOf, stopped, withBackends, withRows } from '../plan/worlds.ts';
+import {
+  cluster,
+  deployed,
+  everything,
+  plannedStatements,
+  rowsOf,
+  stopped,
+  withBackends,
+  withRows,
+} from '../plan/worlds.ts';
 
 const [OLD, NEW] = ['10.0.0.2', '10.0.0.9'];
 
@@ -39,12 +48,7 @@ function moved({ before = three, old = OLD, isAlive = false, machine = one => on
 
 const planOf = (world: World, wanted = desired) => makePlan(wanted, world, everything);
 
-const statements = (world: World, wanted = desired) =>
-  planOf(world, wanted).waves.flatMap(wave =>
-    wave.steps.flatMap(step =>
-      step.operations.flatMap(one => (one.kind === 'sql' && 'host' in one.statement ? [one.statement] : [])),
-    ),
-  );
+const statements = (world: World, wanted = desired) => plannedStatements(wanted, world).filter(one => 'host' in one);
 
 const refused = (world: World, wanted = desired) => {
   const { waves, problems } = planOf(world, wanted);

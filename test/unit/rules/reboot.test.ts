@@ -5,18 +5,15 @@ import { violations } from '#deploy/prove/invariants.ts';
 import type { Request } from '#deploy/world/situation.ts';
 import { stepTitle } from '#deploy/world/step.ts';
 import type { HostWorld, World } from '#deploy/world/world.ts';
-import { cluster, deployed, stopped, withMachine } from '../plan/worlds.ts';
+import { cluster, deployed, plannedSteps, stopped, withMachine } from '../plan/worlds.ts';
 
 const three = cluster([{}, {}, {}]);
 const all: Request = { hosts: null, service: null, intent: 'reboot' };
 const only = (...hosts: number[]): Request => ({ ...all, hosts: new Set(hosts.map(host => `10.0.0.${host}`)) });
 
-const stepsOf = (of: ClusterJson, world: World, request: Request) =>
-  makePlan(of, world, request).waves.flatMap(wave => wave.steps);
-
 function told(of: ClusterJson, world: World, request: Request): string[] {
   const { problems } = makePlan(of, world, request);
-  const steps = stepsOf(of, world, request).filter(step => step.action !== 'track');
+  const steps = plannedSteps(of, world, request).filter(step => step.action !== 'track');
   return [...steps.map(stepTitle), ...problems.map(problem => problem.code)];
 }
 
@@ -37,7 +34,7 @@ describe('a reboot of machines', () => {
   });
 
   it('stops the FE before the BE, and neither while a program forbids the reboot', () => {
-    const step = stepsOf(three, deployed(three), only(2)).find(one => one.action === 'reboot');
+    const step = plannedSteps(three, deployed(three), only(2)).find(one => one.action === 'reboot');
     const operations = step?.operations.map(one => ('service' in one ? `${one.kind} ${one.service}` : one.kind));
     expect(operations).toEqual(['awaitInhibitors', 'stop starrocks-fe', 'stop starrocks-be', 'reboot']);
     expect(step?.gates.map(gate => gate.kind)).toEqual(['quorum-without', 'leader-elsewhere', 'replicas-without']);
@@ -45,7 +42,7 @@ describe('a reboot of machines', () => {
 
   it('runs the command of a person on each machine right before it, as it was typed', () => {
     const before = `apt-get -y upgrade && echo "it's $HOME"`;
-    const steps = stepsOf(three, deployed(three), { ...only(2, 3), before });
+    const steps = plannedSteps(three, deployed(three), { ...only(2, 3), before });
     expect(steps.filter(step => step.action === 'command' || step.action === 'reboot').map(stepTitle)).toEqual([
       ...['run your command on 10.0.0.2', 'reboot 10.0.0.2'],
       ...['run your command on 10.0.0.3', 'reboot 10.0.0.3'],
@@ -113,7 +110,7 @@ describe('a run that works on a machine of the cluster', () => {
 describe('the proof of a reboot', () => {
   it('would name two machines that go together, and nodes that are cut off', () => {
     const world = [2, 3].reduce((at, host) => reached(at, host, 'due'), deployed(three));
-    const steps = [2, 3].flatMap(host => stepsOf(three, world, only(host)).filter(one => one.action === 'reboot'));
+    const steps = [2, 3].flatMap(host => plannedSteps(three, world, only(host)).filter(one => one.action === 'reboot'));
     expect(violations(three, { world, away: {} }, steps)).toEqual([
       'the majority of followers is lost: 1 of 3 would be up, and 2 are needed',
       'replicas are lost: 2 BEs would be away, and replication allows 1',

@@ -1,12 +1,23 @@
 import { describe, expect, it } from 'vitest';
-import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
 import { prove } from '#deploy/prove/prove.ts';
 import type { Intent } from '#deploy/verbs.ts';
+import { ledBy } from '#deploy/world/change-world.ts';
 import type { Request } from '#deploy/world/situation.ts';
 import { stepTitle } from '#deploy/world/step.ts';
-import { type BackendRow, type FrontendRow, known, unknown, type World } from '#deploy/world/world.ts';
-import { cluster, deployed, meets, stopped } from '../plan/worlds.ts';
+import { type BackendRow, unknown, type World } from '#deploy/world/world.ts';
+import {
+  cluster,
+  deployed,
+  meets,
+  plannedStatements,
+  stopped,
+  story,
+  withBackends,
+  withFrontends,
+  withoutBackends,
+  withoutFrontend,
+} from '../plan/worlds.ts';
 
 const three = [{}, {}, {}];
 const desired = cluster(three);
@@ -18,39 +29,9 @@ const request = (intent: Intent, more: Partial<Request> = {}): Request => ({
   ...more,
 });
 
-/** Waves in order, each a list of titles; the codes of what forbids it at the end. */
-function told(of: ClusterJson, world: World, wanted: Request): string[][] {
-  const { waves, problems } = makePlan(of, world, wanted);
-  return [
-    ...waves.map(wave => wave.steps.map(stepTitle)),
-    ...(problems.length > 0 ? [problems.map(problem => problem.code)] : []),
-  ];
-}
-
-function withRows(
-  world: World,
-  change: {
-    frontends?: (rows: FrontendRow[]) => FrontendRow[];
-    backends?: (rows: BackendRow[]) => BackendRow[];
-    leader?: string;
-  },
-): World {
-  if (!world.cluster.known) throw new Error('no rows');
-  const rows = world.cluster.value;
-  const frontends = change.frontends?.([...rows.frontends]) ?? rows.frontends;
-  const backends = change.backends?.([...rows.backends]) ?? rows.backends;
-  return { ...world, cluster: known({ ...rows, frontends, backends, leader: change.leader ?? rows.leader }) };
-}
-
-const leadBy = (world: World, address: string): World =>
-  withRows(world, {
-    leader: address,
-    frontends: rows => rows.map(row => ({ ...row, role: row.host === address ? 'LEADER' : 'FOLLOWER' })),
-  });
-
 describe('restart', () => {
   it('takes every node once: BEs one by one, followers one by one, the live leader last', () => {
-    expect(told(desired, leadBy(deployed(desired), '10.0.0.2'), request('restart'))).toEqual([
+    expect(story(desired, ledBy(deployed(desired), '10.0.0.2'), request('restart'))).toEqual([
       ['restart starrocks-be on 10.0.0.1'],
       ['restart starrocks-be on 10.0.0.2'],
       ['restart starrocks-be on 10.0.0.3'],
@@ -72,60 +53,53 @@ describe('restart', () => {
   it('refuses a follower while another one is down', () => {
     const world = stopped(deployed(desired), '10.0.0.3', 'starrocks-fe');
     const wanted = request('restart', { hosts: new Set(['10.0.0.2']), service: 'starrocks-fe' });
-    expect(told(desired, world, wanted)).toEqual([['E_GATE']]);
+    expect(story(desired, world, wanted)).toEqual([['E_GATE']]);
   });
 
   it('refuses the only FE without allow_outage', () => {
     const one = cluster([{}], { default_replication_num: 1 });
-    expect(told(one, deployed(one), request('restart', { service: 'starrocks-fe' }))).toEqual([['E_OUTAGE']]);
+    expect(story(one, deployed(one), request('restart', { service: 'starrocks-fe' }))).toEqual([['E_OUTAGE']]);
   });
 });
 
 describe('register', () => {
   it('adds what runs and has no row, and restarts nobody', () => {
-    const world = withRows(deployed(desired), { backends: rows => rows.filter(row => row.host !== '10.0.0.2') });
-    expect(told(desired, world, request('register'))).toEqual([['register starrocks-be on 10.0.0.2']]);
+    const world = withoutBackends(deployed(desired), '10.0.0.2');
+    expect(story(desired, world, request('register'))).toEqual([['register starrocks-be on 10.0.0.2']]);
   });
 
   it('adds FEs one by one, each in the role that cluster.yaml gives it, before the BEs', () => {
     const five = cluster([{}, {}, {}, {}, { fe: 'observer' }]);
     const lost = ['10.0.0.4', '10.0.0.5'];
-    const world = withRows(deployed(five), {
-      frontends: rows => rows.filter(row => !lost.includes(row.host)),
-      backends: rows => rows.filter(row => !lost.includes(row.host)),
-    });
-    expect(told(five, world, request('register'))).toEqual([
+    const world = lost.reduce((at, host) => withoutBackends(withoutFrontend(at, host), host), deployed(five));
+    expect(story(five, world, request('register'))).toEqual([
       ['register starrocks-fe on 10.0.0.4'],
       ['register starrocks-fe on 10.0.0.5'],
       ['register starrocks-be on 10.0.0.4', 'register starrocks-be on 10.0.0.5'],
     ]);
-    const statements = makePlan(five, world, request('register')).waves.flatMap(wave =>
-      wave.steps.flatMap(step => step.operations.flatMap(one => (one.kind === 'sql' ? [one.statement.kind] : []))),
-    );
+    const statements = plannedStatements(five, world, request('register')).map(({ kind }) => kind);
     expect(statements).toEqual(['addFollower', 'addObserver', 'addBackend', 'addBackend']);
   });
 
   it('has nothing to do where every node has a row, whatever else differs', () => {
-    expect(told(cluster([{ be_conf: 'new' }, {}, {}]), deployed(desired), request('register'))).toEqual([]);
+    expect(story(cluster([{ be_conf: 'new' }, {}, {}]), deployed(desired), request('register'))).toEqual([]);
   });
 });
 
 describe('a BE that holds nothing', () => {
   const four = cluster([{}, {}, {}, { fe: null }]);
   const world = (change: Partial<BackendRow>): World =>
-    withRows(meets(desired, deployed(four)), {
-      backends: rows => rows.map(row => (row.host === '10.0.0.4' ? { ...row, tablet_num: 0, ...change } : row)),
-    });
+    withBackends(meets(desired, deployed(four)), '10.0.0.4', { tablet_num: 0, ...change });
 
   it('is dropped when it is dead, and the proof of the plan agrees', () => {
     const dead = world({ alive: false });
-    expect(told(desired, dead, request('drop'))).toEqual([['drop starrocks-be on 10.0.0.4']]);
+    expect(story(desired, dead, request('drop'))).toEqual([['drop starrocks-be on 10.0.0.4']]);
     const plan = makePlan(desired, dead, request('drop'));
     expect(prove(desired, dead, request('drop'), plan).problem).toBeNull();
   });
 
   it('is not dropped while it runs undrained: tablets could come to it meanwhile', () => {
-    expect(told(desired, world({ alive: true, system_decommissioned: false }), request('drop'))).toEqual([
+    expect(story(desired, world({ alive: true, system_decommissioned: false }), request('drop'))).toEqual([
       ['E_STILL_RUNS'],
     ]);
   });
@@ -134,14 +108,15 @@ describe('a BE that holds nothing', () => {
 describe('drop', () => {
   const four = cluster([{}, {}, {}, {}]);
   const dead = (world: World): World =>
-    withRows(world, {
-      frontends: rows => rows.map(row => (row.host === '10.0.0.4' ? { ...row, alive: false } : row)),
-      backends: rows => rows.map(row => (row.host === '10.0.0.4' ? { ...row, alive: false } : row)),
-    });
+    withBackends(
+      withFrontends(world, host => host === '10.0.0.4', { alive: false }),
+      '10.0.0.4',
+      { alive: false },
+    );
   const left = (): World => meets(desired, deployed(four));
 
   it('drops the rows that cluster.yaml does not name, the FE first', () => {
-    expect(told(desired, dead(left()), request('drop'))).toEqual([
+    expect(story(desired, dead(left()), request('drop'))).toEqual([
       ['drop starrocks-fe on 10.0.0.4'],
       ['drop starrocks-be on 10.0.0.4'],
     ]);
@@ -150,11 +125,12 @@ describe('drop', () => {
   it('does not count followers that never joined', () => {
     const five = cluster([{}, {}, {}, {}, {}]);
     const never = (host: string) => host === '10.0.0.3' || host === '10.0.0.5';
-    const world = withRows(dead(meets(desired, deployed(five))), {
-      frontends: rows =>
-        rows.map(row => (never(row.host) ? { ...row, alive: false, join: false, last_heartbeat: null } : row)),
+    const world = withFrontends(dead(meets(desired, deployed(five))), never, {
+      alive: false,
+      join: false,
+      last_heartbeat: null,
     });
-    expect(told(desired, world, request('drop', { hosts: new Set(['10.0.0.4']) }))[0]).toEqual([
+    expect(story(desired, world, request('drop', { hosts: new Set(['10.0.0.4']) }))[0]).toEqual([
       'drop starrocks-fe on 10.0.0.4',
     ]);
   });
@@ -168,31 +144,18 @@ describe('drop', () => {
   });
 
   it.each<[string, string, (world: World) => World]>([
-    ['the leader', 'E_LEADER', world => leadBy(world, '10.0.0.4')],
+    ['the leader', 'E_LEADER', world => ledBy(world, '10.0.0.4')],
     ['an FE that still runs', 'E_STILL_RUNS', world => world],
     [
       'an FE without which no majority is up',
       'E_QUORUM',
-      world =>
-        withRows(dead(world), {
-          frontends: rows => rows.map(row => (row.host === '10.0.0.1' ? row : { ...row, alive: false })),
-        }),
+      world => withFrontends(dead(world), host => host !== '10.0.0.1', { alive: false }),
     ],
-    [
-      'a BE that holds tablets',
-      'E_TABLETS',
-      world =>
-        withRows(dead(world), {
-          backends: rows => rows.map(row => (row.host === '10.0.0.4' ? { ...row, tablet_num: 3 } : row)),
-        }),
-    ],
+    ['a BE that holds tablets', 'E_TABLETS', world => withBackends(dead(world), '10.0.0.4', { tablet_num: 3 })],
     [
       'a BE without which too few are alive',
       'E_REPLICAS',
-      world =>
-        withRows(dead(world), {
-          backends: rows => rows.map(row => (row.host === '10.0.0.3' ? { ...row, alive: false } : row)),
-        }),
+      world => withBackends(dead(world), '10.0.0.3', { alive: false }),
     ],
   ])('refuses %s, and drops nothing else meanwhile', (_what, code, change) => {
     const { problems, waves } = makePlan(desired, change(left()), request('drop'));
@@ -202,7 +165,7 @@ describe('drop', () => {
 
 describe('stop', () => {
   it('stops a whole cluster: BEs, the other FEs, the leader', () => {
-    expect(told(desired, leadBy(deployed(desired), '10.0.0.3'), request('stop'))).toEqual([
+    expect(story(desired, ledBy(deployed(desired), '10.0.0.3'), request('stop'))).toEqual([
       ['stop starrocks-be on 10.0.0.1', 'stop starrocks-be on 10.0.0.2', 'stop starrocks-be on 10.0.0.3'],
       ['stop starrocks-fe on 10.0.0.1', 'stop starrocks-fe on 10.0.0.2'],
       ['stop starrocks-fe on 10.0.0.3'],
@@ -210,7 +173,7 @@ describe('stop', () => {
   });
 
   it('stops one host, BE before FE', () => {
-    expect(told(desired, deployed(desired), request('stop', { hosts: new Set(['10.0.0.2']) }))).toEqual([
+    expect(story(desired, deployed(desired), request('stop', { hosts: new Set(['10.0.0.2']) }))).toEqual([
       ['stop starrocks-be on 10.0.0.2'],
       ['stop starrocks-fe on 10.0.0.2'],
     ]);
@@ -219,14 +182,14 @@ describe('stop', () => {
   it('refuses a second host when that would cost quorum or replicas', () => {
     const world = stopped(stopped(deployed(desired), '10.0.0.3', 'starrocks-be'), '10.0.0.3', 'starrocks-fe');
     const at = (service: 'starrocks-be' | 'starrocks-fe') =>
-      told(desired, world, request('stop', { hosts: new Set(['10.0.0.2']), service }));
+      story(desired, world, request('stop', { hosts: new Set(['10.0.0.2']), service }));
     expect([at('starrocks-be'), at('starrocks-fe')]).toEqual([[['E_GATE']], [['E_GATE']]]);
   });
 
   it('refuses to take away the only replica', () => {
     const single = cluster(three, { default_replication_num: 1 });
     const wanted = request('stop', { hosts: new Set(['10.0.0.2']), service: 'starrocks-be' });
-    expect(told(single, deployed(single), wanted)).toEqual([['E_OUTAGE']]);
+    expect(story(single, deployed(single), wanted)).toEqual([['E_OUTAGE']]);
   });
 });
 
@@ -248,6 +211,6 @@ describe('start', () => {
   });
 
   it('leaves alone what runs', () => {
-    expect(told(desired, deployed(desired), request('start'))).toEqual([]);
+    expect(story(desired, deployed(desired), request('start'))).toEqual([]);
   });
 });

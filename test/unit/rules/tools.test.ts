@@ -5,7 +5,7 @@ import { makePlan } from '#deploy/plan/plan.ts';
 import { explore } from '#deploy/prove/explore.ts';
 import { firstMemory, lookAt, type Memory, type Request, view } from '#deploy/world/situation.ts';
 import { stepTitle } from '#deploy/world/step.ts';
-import { type Container, known, type World } from '#deploy/world/world.ts';
+import { known, type World } from '#deploy/world/world.ts';
 import {
   becomes,
   cluster,
@@ -15,8 +15,10 @@ import {
   type HostSketch,
   holding,
   meets,
+  plannedSteps,
   stopped,
   story,
+  withContainer,
   withMachine,
 } from '../plan/worlds.ts';
 
@@ -26,15 +28,6 @@ const watched = (tools = '', sketches = three) => cluster([...sketches, { fe: nu
 
 const each = (verb: string, host = 4) =>
   ['prometheus', 'alertmanager', 'grafana'].map(one => [`${verb} starrocks-${one} on 10.0.0.${host}`]);
-
-const stepsOf = (desired: ClusterJson, world: World, request: Request = everything) =>
-  makePlan(desired, world, request).waves.flatMap(wave => wave.steps);
-
-const withContainer = (world: World, service: string, change: Partial<Container>): World =>
-  withMachine(world, '10.0.0.4', machine => ({
-    ...machine,
-    containers: machine.containers.map(one => (one.service === service ? { ...one, ...change } : one)),
-  }));
 
 describe('the monitoring', () => {
   it('starts after every step of the cluster', () => {
@@ -58,7 +51,7 @@ describe('the monitoring', () => {
   });
 
   it('gets its files and its image right before it starts', () => {
-    const [first, second] = stepsOf(watched(), meets(watched(), deployed(cluster(three))));
+    const [first, second] = plannedSteps(watched(), meets(watched(), deployed(cluster(three))));
     expect(first?.operations.map(({ kind }) => kind)).toEqual(['stage', 'pull', 'activate']);
     expect(second?.operations.map(({ kind }) => kind)).toEqual(['pull', 'activate']);
   });
@@ -66,7 +59,7 @@ describe('the monitoring', () => {
   it('starts again if somebody has stopped it, but not while Docker does so', () => {
     const still = stopped(deployed(watched()), '10.0.0.4', 'starrocks-grafana');
     expect(story(watched(), still)).toEqual([['start starrocks-grafana on 10.0.0.4']]);
-    const crashes = withContainer(still, 'starrocks-grafana', { state: 'restarting', restarts: 9 });
+    const crashes = withContainer(still, '10.0.0.4', 'starrocks-grafana', { state: 'restarting', restarts: 9 });
     expect(story(watched(), crashes)).toEqual([]);
   });
 
@@ -76,14 +69,14 @@ describe('the monitoring', () => {
       files: { ...machine.files, 'app.env': 'older' },
       staged: [],
     }));
-    const steps = stepsOf(watched(), files);
+    const steps = plannedSteps(watched(), files);
     expect(steps.map(stepTitle)).toEqual(['refresh files on 10.0.0.4']);
     expect(steps[0]?.operations.map(({ kind }) => kind)).toEqual(['stage', 'refresh']);
   });
 
   it('moves to another machine: it starts there first, and its old data stays', () => {
     const moved = cluster([{ tools: '' }, {}, {}, { fe: null, be: 0 }]);
-    const steps = stepsOf(moved, deployed(watched()));
+    const steps = plannedSteps(moved, deployed(watched()));
     expect(steps.map(stepTitle).slice(-6)).toEqual([...each('start', 1).flat(), ...each('remove').flat()]);
     expect(steps.at(-1)?.reason).toBe('its data stays in /opt/starrocks-ha/data/grafana');
     expect(steps.at(-1)?.operations.map(({ kind }) => kind)).toEqual(['stop', 'removeContainer', 'retire']);
@@ -107,7 +100,7 @@ describe('the monitoring', () => {
   it('is touched only if it is chosen, and never in maintenance', () => {
     const world = deployed(watched());
     const of = (request: Partial<Request>) =>
-      stepsOf(watched('x'), world, { ...everything, ...request }).map(stepTitle);
+      plannedSteps(watched('x'), world, { ...everything, ...request }).map(stepTitle);
     expect(of({ hosts: new Set(['10.0.0.1']) })).toEqual([]);
     expect(of({ service: 'starrocks-grafana' })).toEqual(['replace starrocks-grafana on 10.0.0.4']);
     const resting = cluster([...three, { fe: null, be: 0, tools: 'x', maintenance: true }]);
@@ -129,7 +122,7 @@ describe('the monitoring', () => {
 
   it('does not keep its machine from a reboot', () => {
     const reboot: Request = { hosts: new Set(['10.0.0.4']), service: null, intent: 'reboot' };
-    const steps = stepsOf(watched(), deployed(watched()), reboot);
+    const steps = plannedSteps(watched(), deployed(watched()), reboot);
     expect(steps.filter(step => step.action === 'reboot').map(stepTitle)).toEqual(['reboot 10.0.0.4']);
     expect(explore(watched(), deployed(watched()), reboot, { faults: 1, limit: 50_000 }).story).toBeNull();
   });
@@ -157,12 +150,7 @@ describe('the proxies of clients', () => {
   });
 
   it('are left alone while one that was replaced does not answer', () => {
-    const half = withMachine(deployed(proxied()), '10.0.0.2', machine => ({
-      ...machine,
-      containers: machine.containers.map(one =>
-        one.service === 'starrocks-haproxy' ? { ...one, digest: 'older' } : one,
-      ),
-    }));
+    const half = withContainer(deployed(proxied()), '10.0.0.2', 'starrocks-haproxy', { digest: 'older' });
     expect(nextStep(proxied(), half)).toMatchObject({ kind: 'wave', title: 'replace the proxy of clients' });
     const silent = { ...half, answers: { ...half.answers, '10.0.0.1/starrocks-haproxy': known(false) } };
     const reason = 'the proxy of clients answers';
@@ -178,7 +166,7 @@ describe('the proxies of clients', () => {
   it('leave after those that take their clients have started, and their data stays', () => {
     const was = cluster([{}, { proxy: '' }, {}]);
     const now = cluster([{ proxy: '' }, {}, {}]);
-    const steps = stepsOf(now, becomes(now, was));
+    const steps = plannedSteps(now, becomes(now, was));
     expect(steps.slice(-2).map(stepTitle)).toEqual([one('start', 1), one('remove', 2)]);
     expect(steps.at(-1)?.reason).toBe('its data stays in /opt/starrocks-ha/data/haproxy');
     expect(story(cluster(three), becomes(cluster(three), was)).at(-1)).toEqual([one('remove', 2)]);
@@ -198,7 +186,7 @@ describe('the address that moves', () => {
   const front = (proxy = '', keepalived = ''): HostSketch => ({ fe: null, be: 0, proxy, keepalived });
   const behind = (...fronts: HostSketch[]) => cluster([...three, ...fronts]);
   const usual = behind(front(), front());
-  const titles = (desired: ClusterJson, world: World) => stepsOf(desired, world).map(stepTitle);
+  const titles = (desired: ClusterJson, world: World) => plannedSteps(desired, world).map(stepTitle);
   const cannotTakeIt = (world: World): World => ({
     ...world,
     answers: { ...world.answers, '10.0.0.5/starrocks-keepalived': known(false) },

@@ -8,7 +8,18 @@ import { afterOperation } from '#deploy/world/operation.ts';
 import { view } from '#deploy/world/situation.ts';
 import type { Step } from '#deploy/world/step.ts';
 import { known, type Switches, unknown, type World } from '#deploy/world/world.ts';
-import { becomes, cluster, deployed, everything, meets, rowsOf, stopped, story, withMachine } from '../plan/worlds.ts';
+import {
+  becomes,
+  cluster,
+  deployed,
+  everything,
+  meets,
+  rowsOf,
+  stopped,
+  story,
+  withContainer,
+  withMachine,
+} from '../plan/worlds.ts';
 
 const three = cluster([{}, {}, {}]);
 const newer = cluster([{}, {}, {}], { version: '3.4.10' });
@@ -456,14 +467,11 @@ describe('a revert of what never came up', () => {
     const [, host] = newer.hosts;
     const wanted = [host?.fe, ...(host?.be ?? [])].find(one => one?.name === service);
     const silent = { ...world, answers: { ...world.answers, [`10.0.0.2/${service}`]: known(false) } };
-    return withMachine(silent, '10.0.0.2', machine => ({
-      ...machine,
-      containers: machine.containers.map(one =>
-        one.service === service
-          ? { ...one, image: wanted?.image ?? '', digest: wanted?.digest ?? '', health: 'unhealthy' as const }
-          : one,
-      ),
-    }));
+    return withContainer(silent, '10.0.0.2', service, {
+      image: wanted?.image ?? '',
+      digest: wanted?.digest ?? '',
+      health: 'unhealthy',
+    });
   };
   const steps = (world: World) =>
     unfold(three, meets(three, world), everything).waves.flatMap(wave =>

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { monitoringRows } from '#deploy/verify/tools.ts';
 import { verify } from '#deploy/verify/verify.ts';
-import { type Container, known, type World } from '#deploy/world/world.ts';
-import { cluster, deployed, holding, withMachine } from '../plan/worlds.ts';
+import type { Container, World } from '#deploy/world/world.ts';
+import { cluster, deployed, holding, silent, withContainer, withMachine } from '../plan/worlds.ts';
 
 const watched = cluster([{}, {}, { tools: '' }]);
 const well = deployed(watched);
@@ -12,10 +12,7 @@ const found = (world: World, desired = watched) =>
   verify(desired, null, world, new Set()).map(({ node, severity, found }) => [node, severity, found]);
 
 const withGrafana = (change: Partial<Container>, world = well): World =>
-  withMachine(world, '10.0.0.3', machine => ({
-    ...machine,
-    containers: machine.containers.map(one => (one.service === 'starrocks-grafana' ? { ...one, ...change } : one)),
-  }));
+  withContainer(world, '10.0.0.3', 'starrocks-grafana', change);
 
 describe('the monitoring', () => {
   it('is well if its containers run as declared and answer', () => {
@@ -28,7 +25,7 @@ describe('the monitoring', () => {
   });
 
   it.each([
-    ['no answer', { ...well, answers: { ...well.answers, [GRAFANA]: known(false) } }],
+    ['no answer', silent(well, GRAFANA)],
     ['its container is exited', withGrafana({ state: 'exited' })],
     [
       'its container is restarting, and its last exit code was 1',

@@ -9,8 +9,8 @@ export class Compiled {
   readonly desired: Desired;
 
   /** @param more further keys of cluster.yaml */
-  constructor(more = '', { version = '4.1.8', hosts = three as readonly string[] } = {}) {
-    const text = `cluster: analytics\nstarrocks: { version: ${version} }\nmaster_host: 192.168.1.10\n${more}hosts:\n`;
+  constructor(more = '', { version = '4.1.8', hosts = three as readonly string[], founder = '192.168.1.10' } = {}) {
+    const text = `cluster: analytics\nstarrocks: { version: ${version} }\nmaster_host: ${founder}\n${more}hosts:\n`;
     const { json, files } = side(`${text}${hosts.map(host => `  - ${host}\n`).join('')}`);
     const ofHosts = json.hosts.map(({ address, files: declared }) => {
       const texts = declared.map(

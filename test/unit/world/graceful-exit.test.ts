@@ -7,7 +7,16 @@ import type { Operation } from '#deploy/world/operation.ts';
 import { type Request, view } from '#deploy/world/situation.ts';
 import { stepTitle } from '#deploy/world/step.ts';
 import type { World } from '#deploy/world/world.ts';
-import { becomes, cluster, deployed, everything, type HostSketch, meets, withRows } from '../plan/worlds.ts';
+import {
+  becomes,
+  cluster,
+  deployed,
+  everything,
+  type HostSketch,
+  meets,
+  plannedSteps,
+  withRows,
+} from '../plan/worlds.ts';
 
 function told(operation: Operation): string {
   if (operation.kind !== 'sql') return 'graceful' in operation ? `${operation.kind} gracefully` : operation.kind;
@@ -17,8 +26,7 @@ function told(operation: Operation): string {
 
 /** What the steps do to FEs, by title. */
 const frontends = (desired: ReturnType<typeof cluster>, world: World, request: Request = everything) =>
-  makePlan(desired, world, request)
-    .waves.flatMap(wave => wave.steps)
+  plannedSteps(desired, world, request)
     .filter(step => step.service === 'starrocks-fe')
     .map(step => [stepTitle(step), ...step.operations.map(told)]);
 

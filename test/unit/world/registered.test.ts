@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
 import { asDeclared, asRegistered } from '#deploy/world/registered.ts';
-import type { ClusterRows, World } from '#deploy/world/world.ts';
+import type { World } from '#deploy/world/world.ts';
 import { known } from '#deploy/world/world.ts';
-import { cluster, deployed, everything, withRows } from '../plan/worlds.ts';
+import { cluster, deployed, everything, rowsOf, withRows } from '../plan/worlds.ts';
 
 const desired = cluster([{}, {}, {}]);
 const healthy = deployed(desired);
@@ -14,11 +14,6 @@ const called = (name: string, names: Readonly<Record<string, string>>): World =>
     const backends = rows.backends.map(row => (row.host === '10.0.0.2' ? { ...row, host: name } : row));
     return asDeclared({ ...rows, backends, names }, desired.hosts);
   });
-
-const rowsOf = ({ cluster: rows }: World): ClusterRows => {
-  if (!rows.known) throw new Error('the leader answers');
-  return rows.value;
-};
 
 describe('a BE that is registered by another name of its machine', () => {
   const world = called('be2.example', { 'be2.example': '10.0.0.2' });
