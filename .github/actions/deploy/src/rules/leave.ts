@@ -65,13 +65,25 @@ function stopFrontend(v: View, node: FeNode): Next | null {
       ),
     ]);
   }
-  const gate: Gate = { kind: 'quorum-without', node: node.key };
-  const reason = holds(gate, v);
-  if (reason !== null) return notYet(v, node, reason, v.desired.timeouts.fe_ready, 'removed');
-  return wave('stop an FE that leaves', [step(node, 'stop', UNNAMED, gracefully(v, node, [stop(node)]), [gate])]);
+  return stopIfSpared(v, node, { title: 'stop an FE that leaves', reason: UNNAMED, what: 'removed' });
 }
 
 const UNNAMED = 'it is no longer in cluster.yaml';
+
+/**
+ * Stops an FE for good, or until somebody starts it, if the other followers are a majority without it.
+ * @param words.what completes `it cannot be … now`
+ */
+export function stopIfSpared(
+  v: View,
+  node: FeNode,
+  words: { readonly title: string; readonly reason: string; readonly what: string },
+): Next | null {
+  const gate: Gate = { kind: 'quorum-without', node: node.key };
+  const why = holds(gate, v);
+  if (why !== null) return notYet(v, node, why, v.desired.timeouts.fe_ready, words.what);
+  return wave(words.title, [step(node, 'stop', words.reason, gracefully(v, node, [stop(node)]), [gate])]);
+}
 
 function dropFrontend(v: View, node: FeNode): Next | null {
   const gate: Gate = { kind: 'frontend-gone', node: node.key };
@@ -239,13 +251,12 @@ export function changeRoles(v: View): Next | null {
   if (first === undefined) return null;
   const { address: host } = first.host;
   const reason = `it becomes ${first.service.role === 'observer' ? 'an observer' : 'a follower'}`;
-  if (!down(first)) {
-    const gate: Gate = { kind: 'quorum-without', node: first.key };
-    const why = holds(gate, v);
-    if (why !== null) return notYet(v, first, why, v.desired.timeouts.fe_ready, 'stopped to change its role');
-    const operations = gracefully(v, first, [stop(first)]);
-    return wave('stop an FE to change its role', [step(first, 'stop', reason, operations, [gate])]);
-  }
+  if (!down(first))
+    return stopIfSpared(v, first, {
+      title: 'stop an FE to change its role',
+      reason,
+      what: 'stopped to change its role',
+    });
   const gate: Gate = { kind: 'frontend-gone', node: first.key };
   const why = holds(gate, v);
   if (why !== null) return notYet(v, first, why, v.desired.timeouts.fe_ready, 'taken out to change its role');

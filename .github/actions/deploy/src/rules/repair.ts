@@ -1,7 +1,6 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
 import { electing, type Gate, holds, majority, replicasAway } from '../world/gates.ts';
-import { gracefully } from '../world/graceful-exit.ts';
 import { machineOf, renamed } from '../world/renamed.ts';
 import { placeOf } from '../world/row.ts';
 import type { BeNode, FeNode, Node, View } from '../world/situation.ts';
@@ -9,6 +8,7 @@ import { choosesHost, choosesService, computing, down, reachable, running } from
 import type { Statement } from '../world/sql-operations.ts';
 import type { Next, Step } from '../world/step.ts';
 import type { BackendRow, FrontendRow } from '../world/world.ts';
+import { stopIfSpared } from './leave.ts';
 import {
   addBackend,
   asBefore,
@@ -111,19 +111,14 @@ function stopBackend(v: View, backends: readonly BeNode[]): Next | null {
 function stopFrontend(v: View, frontends: readonly FeNode[]): Next | null {
   const [first] = frontends.toSorted((a, b) => stopRank(v, a) - stopRank(v, b));
   if (first === undefined) return null;
-  const gate: Gate = { kind: 'quorum-without', node: first.key };
-  const reason = holds(gate, v);
-  const operations = gracefully(v, first, [stop(first)]);
-  return reason === null
-    ? wave('stop an FE', [step(first, 'stop', 'requested for this run', operations, [gate])])
-    : notYet(v, first, reason, v.desired.timeouts.fe_ready, 'stopped');
+  return stopIfSpared(v, first, { title: 'stop an FE', reason: 'requested for this run', what: 'stopped' });
 }
 
 /** Drops rows that cluster.yaml does not name, one FE at a time, or nothing if a single row is unsafe to drop. */
 export function dropUndeclared(v: View): Next | null {
   const { rows } = v;
   if (rows === null) return null;
-  const declared = new Set<object | null>([...v.frontends, ...v.backends].map(node => node.row));
+  const declared = declaredRows(v);
   const { request } = v;
   const chosen = (row: FrontendRow | BackendRow) => choosesHost(request, row.host) && !declared.has(row);
   const frontends = choosesService(request, 'starrocks-fe') ? rows.frontends.filter(chosen) : [];
@@ -138,6 +133,8 @@ export function dropUndeclared(v: View): Next | null {
   if (first !== undefined) return wave('drop an FE', [dropFrontend(first)]);
   return wave('drop BEs', backends.map(dropBackend));
 }
+
+const declaredRows = (v: View) => new Set([...v.frontends, ...v.backends].map(node => node.row));
 
 const dropStep = (host: string, service: ServiceName, statement: Statement): Step => ({
   ...machineStep(host, 'drop', 'it is not in cluster.yaml', [{ kind: 'sql', statement }]),
@@ -170,7 +167,7 @@ const stillDeclared = (v: View): Problem[] =>
     );
 
 const undeclaredAt = (v: View, address: string): boolean => {
-  const declared = new Set<object | null>([...v.frontends, ...v.backends].map(node => node.row));
+  const declared = declaredRows(v);
   const all = [...(v.rows?.frontends ?? []), ...(v.rows?.backends ?? [])];
   return all.some(row => row.host === address && !declared.has(row));
 };
