@@ -2,7 +2,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { observed } from '../faults/lab-sample.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, type LabHost, type LabOptions, startLab } from '../lab/lab.ts';
-import { type StarRocksImages, starRocksImages } from '../lab/starrocks-images.ts';
+import { importStarRocks } from '../lab/starrocks-images.ts';
 import { uutils, withoutUutils } from '../unit/machine/uutils.ts';
 import { Cluster } from './cluster.ts';
 import { firstDeploy, firstPassword } from './first.ts';
@@ -10,15 +10,8 @@ import { firstDeploy, firstPassword } from './first.ts';
 const version = process.env['LAB_VERSION'] ?? '3.3.18';
 
 describeInLab('the first cluster on real machines', () => {
-  let images: StarRocksImages;
   let lab: Lab;
   let cluster: Cluster<LabHost>;
-
-  beforeAll(async () => {
-    images = await starRocksImages(version);
-  });
-
-  afterAll(() => images?.remove());
 
   const startMachines = async (options: Partial<LabOptions> = {}): Promise<void> => {
     lab = await startLab({ hosts: 2, docker: true, ...options });
@@ -27,7 +20,7 @@ describeInLab('the first cluster on real machines', () => {
       const replaced = await lab.hosts.at(-1)?.run(`cp -d --remove-destination ${uutils}/* /usr/bin`);
       expect(replaced).toMatchObject({ code: 0, stderr: '' });
     }
-    await images.importInto(lab, { STANDIN_SPEED: '6' });
+    await importStarRocks(lab, version);
   };
 
   describe('that are new in each test', () => {

@@ -26,7 +26,7 @@ describeInLab('a lab of three hosts', () => {
 
   beforeAll(async () => {
     lab = await startLab({ hosts: 3, docker: true });
-    await lab.importImage(await tinyImage(), 'tiny:1');
+    await lab.importImage({ file: await tinyImage(), name: 'tiny:1' });
   });
 
   afterAll(() => lab?.stop());
@@ -171,7 +171,7 @@ describeInLab('the end of a lab', () => {
       startLab({ hosts: 1, docker: false }),
     ]);
     try {
-      await lab.importImage(await tinyImage(), 'tiny:1');
+      await lab.importImage({ file: await tinyImage(), name: 'tiny:1' });
       await Promise.all(lab.hosts.map(host => composeUp(host)));
       const name = nameOf(lab);
       const processes = await processesOf(name);

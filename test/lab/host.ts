@@ -1,3 +1,4 @@
+import { link } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import type { ProcessPromise } from 'zx';
@@ -41,11 +42,20 @@ export interface LabHost {
   startDocker(): Promise<void>;
   /** Replaces a folder by a disk of `bytes` with the same content, and fills the rest of that disk. */
   fillDisk(path: string, bytes: number): Promise<void>;
-  /** Imports the tar file of a root file system as `ref`, with `env` as its environment. */
-  importImage(tarFile: string, ref: string, env?: Variables): Promise<void>;
+  importImage(image: Image): Promise<void>;
 }
 
 export type Variables = Readonly<Record<string, string>>;
+
+export interface Image {
+  /** Tar file of a root file system. */
+  readonly file: string;
+  /** For example `starrocks/fe-ubuntu:4.2.0`. */
+  readonly name: string;
+  readonly env?: Variables;
+  /** It gets the lab's Node as /usr/bin/node, without a copy. */
+  readonly borrowsNode?: boolean;
+}
 
 /** A cable from the host to a bridge. */
 export interface Cable {
@@ -64,6 +74,8 @@ export interface Machine {
   readonly hostKey: string;
   /** Folder of its overlay and its Docker data. */
   readonly state: string;
+  /** The lab's copy of Node, on the same disk. */
+  readonly node: string;
   /** Name of its network namespace, and the start of its links' names. */
   readonly namespace: string;
   readonly cables: readonly Cable[];
@@ -186,11 +198,15 @@ class Host implements LabHost {
       ! cat /dev/zero 2>/dev/null >${path}/lab-filler`);
   }
 
-  async importImage(tarFile: string, ref: string, env: Variables = {}): Promise<void> {
+  async importImage({ file, name, env = {}, borrowsNode }: Image): Promise<void> {
     // Use the engine's socket from outside, because the host may not see the file.
-    const socket = `unix://${this.root}/run/docker.sock`;
-    const changes = Object.entries(env).flatMap(([name, value]) => ['--change', `ENV ${name}=${value}`]);
-    await shell`docker --host ${socket} import ${changes} ${tarFile} ${ref}`;
+    const docker = ['docker', '--host', `unix://${this.root}/run/docker.sock`];
+    const changes = Object.entries(env).flatMap(([key, value]) => ['--change', `ENV ${key}=${value}`]);
+    await shell`${docker} import ${changes} ${file} ${name}`;
+    if (!borrowsNode) return;
+    const { stdout } = await shell`${docker} image inspect --format ${'{{.GraphDriver.Data.UpperDir}}'} ${name}`;
+    const { node, state } = this.#machine;
+    await link(node, join(state, stdout.trim().replace('/var/lib/', ''), 'usr/bin/node'));
   }
 
   get root(): string {

@@ -1,8 +1,8 @@
-import { mkdir, readFile } from 'node:fs/promises';
+import { copyFile, mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { labRoot } from './available.ts';
 import { makeDisk } from './disk.ts';
-import { hostOf, type LabHost, type Machine, type Variables } from './host.ts';
+import { hostOf, type Image, type LabHost, type Machine } from './host.ts';
 import { type KeyPair, makeKeys } from './keys.ts';
 import { ip, shell } from './shell.ts';
 import { addressOf, bastionAddress, bridges, innerCable, outerCable, type Site, siteOf } from './site.ts';
@@ -35,8 +35,8 @@ export interface Lab {
   readonly privateKeyFile: string;
   /** Lines of a known_hosts file for all hosts. */
   readonly knownHosts: string;
-  /** Imports the tar file of a root file system into every engine, with `env` as its environment. */
-  importImage(tarFile: string, ref: string, env?: Variables): Promise<void>;
+  /** Imports it into every engine. */
+  importImage(image: Image): Promise<void>;
   /** Ends and removes the whole lab. May be repeated. */
   stop(): Promise<void>;
 }
@@ -63,6 +63,7 @@ export async function startLab(options: LabOptions): Promise<Lab> {
 
 async function build(site: Site, options: LabOptions): Promise<Lab> {
   await ip(...bridges(site));
+  if (options.docker) await copyFile(process.execPath, nodeOf(site));
   const names = Array.from({ length: options.hosts }, (_, index) => `host-${index + 1}`);
   if (site.hidden) names.push('bastion');
   const [client, ...keys] = await makeKeys(site.folder, ['client', ...names]);
@@ -90,8 +91,8 @@ async function build(site: Site, options: LabOptions): Promise<Lab> {
     privateKey: await readFile(client.file, 'utf8'),
     privateKeyFile: client.file,
     knownHosts: all.map(host => `${host.address} ${host.hostKey}\n`).join(''),
-    importImage: async (tarFile, ref, env = {}) => {
-      await Promise.all(hosts.map(host => host.importImage(tarFile, ref, env)));
+    importImage: async image => {
+      await Promise.all(hosts.map(host => host.importImage(image)));
     },
     stop: async () => {
       await Promise.all(all.map(host => host.kill()));
@@ -99,6 +100,8 @@ async function build(site: Site, options: LabOptions): Promise<Lab> {
     },
   };
 }
+
+const nodeOf = (site: Site): string => join(site.folder, 'node');
 
 /** Returns the host with this index; the bastion comes after the last host. */
 function machineOf(site: Site, options: LabOptions, index: number, key: KeyPair): Machine {
@@ -109,6 +112,7 @@ function machineOf(site: Site, options: LabOptions, index: number, key: KeyPair)
     address: isBastion ? bastionAddress(site) : addressOf(site, index),
     hostKey: key.publicKey,
     state: join(site.folder, name),
+    node: nodeOf(site),
     namespace: `${site.name}-${index + 1}`,
     cables: [innerCable(site, index), ...(isBastion ? [outerCable(site)] : [])],
     docker: options.docker && !isBastion,

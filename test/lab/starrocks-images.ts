@@ -6,53 +6,30 @@ import type { Variables } from './host.ts';
 import type { Lab } from './lab.ts';
 import { realImage } from './real-images.ts';
 
-/** The FE and BE images of a release as files, which several labs can import. */
-export interface StarRocksImages {
-  /** @param env environment of every container, for example `STANDIN_SPEED` */
-  importInto(lab: Pick<Lab, 'importImage'>, env?: Variables): Promise<void>;
-  remove(): Promise<void>;
-}
-
 /** The periods of the stand-in, such as heartbeats, are this much shorter than those of StarRocks. */
 export const QUICK: Variables = { STANDIN_SPEED: '6' };
 
-/** Builds the stand-in's images, or takes the real ones that the environment names. */
-export async function starRocksImages(version: string): Promise<StarRocksImages> {
-  const folder = await mkdtemp(join(tmpdir(), 'lab-images-'));
-  const remove = () => rm(folder, { recursive: true });
-  try {
-    const files = (['fe', 'be'] as const).map(kind => ({
-      kind,
-      given: realImage(kind, version),
-      built: join(folder, `${kind}.tar`),
-    }));
-    for (const { kind, given, built } of files) {
-      if (given === undefined) await buildImageTar(kind, built, { version });
-    }
-    return {
-      remove,
-      importInto: async (lab, env = QUICK) => {
-        for (const { kind, given, built } of files) await lab.importImage(given ?? built, imageOf(kind, version), env);
-      },
-    };
-  } catch (error) {
-    await remove();
-    throw error;
-  }
-}
-
 /**
  * Imports the FE and BE images of a release into every engine of a lab, under the names that a cluster.yaml without
- * `images` uses.
+ * `images` uses: the real ones that the environment names, or else those of the stand-in.
  *
  * @param env environment of every container, for example `STANDIN_SPEED`
  */
-export async function importStarRocks(lab: Lab, version: string, env: Variables = QUICK): Promise<void> {
-  const images = await starRocksImages(version);
+export async function importStarRocks(
+  lab: Pick<Lab, 'importImage'>,
+  version: string,
+  env: Variables = QUICK,
+): Promise<void> {
+  const folder = await mkdtemp(join(tmpdir(), 'lab-images-'));
   try {
-    await images.importInto(lab, env);
+    for (const kind of ['fe', 'be'] as const) {
+      const real = realImage(kind, version);
+      const file = real ?? join(folder, `${kind}.tar`);
+      if (real === undefined) await buildImageTar(kind, file, { version });
+      await lab.importImage({ file, name: imageOf(kind, version), env, borrowsNode: real === undefined });
+    }
   } finally {
-    await images.remove();
+    await rm(folder, { recursive: true });
   }
 }
 

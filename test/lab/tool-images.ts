@@ -38,13 +38,13 @@ export async function importProxies(lab: Pick<Lab, 'importImage'>): Promise<void
   const file = join(folder, 'image.tar');
   try {
     await buildTar(file, ['haproxy', 'sh', 'cat', 'cksum', 'sleep']);
-    await lab.importImage(file, haproxy.default);
+    await lab.importImage({ file, name: haproxy.default });
     await buildTar(
       file,
       ['keepalived', 'getent', 'busybox'],
       root => shell`for one in $(busybox --list); do [ $one = busybox ] || ln -s busybox ${root}/usr/bin/$one; done`,
     );
-    await lab.importImage(file, keepalived.default);
+    await lab.importImage({ file, name: keepalived.default });
   } finally {
     await rm(folder, { recursive: true });
   }

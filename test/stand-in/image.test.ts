@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { starRocksImages } from '../lab/starrocks-images.ts';
+import { importStarRocks } from '../lab/starrocks-images.ts';
 import { buildImageTar } from './image.ts';
 
 let folder: string;
@@ -15,7 +15,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 it('holds the programs of the real image and nothing of the other kind', () => {
   const names = execFileSync('tar', ['-tf', join(folder, 'be.tar')], { encoding: 'utf8' }).split('\n');
-  for (const name of ['bash', 'node', 'mysql', 'curl', 'timeout', 'awk', 'sed', 'grep', 'env']) {
+  for (const name of ['bash', 'mysql', 'curl', 'timeout', 'awk', 'sed', 'grep', 'env']) {
     expect(names).toContain(`./usr/bin/${name}`);
   }
   for (const name of ['bin/start_be.sh', 'conf/be.conf', 'bin/start_cn.sh', 'conf/cn.conf']) {
@@ -24,7 +24,7 @@ it('holds the programs of the real image and nothing of the other kind', () => {
   expect(names).toContain('./opt/starrocks/cn');
   expect(names).toContain('./opt/starrocks/be/storage/');
   expect(names.some(name => name.startsWith('./opt/starrocks/fe'))).toBe(false);
-  expect(statSync(join(folder, 'be.tar')).size).toBeLessThan(200_000_000);
+  expect(statSync(join(folder, 'be.tar')).size).toBeLessThan(50_000_000);
 });
 
 it('brings every library its programs need: they run with no other root', () => {
@@ -41,20 +41,19 @@ it('brings every library its programs need: they run with no other root', () => 
   });
   const path = [...new Set(libraries.trim().split('\n'))].join(':');
   const run = (program: string, ...args: readonly string[]): string =>
-    execFileSync(loader, ['--inhibit-cache', '--library-path', path, join(folder, 'usr/bin', program), ...args], {
+    execFileSync(loader, ['--inhibit-cache', '--library-path', path, resolve(folder, 'usr/bin', program), ...args], {
       encoding: 'utf8',
     }).trim();
-  expect(run('node', '--version')).toBe(process.version);
+  expect(run(process.execPath, '--version')).toBe(process.version);
   expect(run('bash', '-c', 'echo $((1+1))')).toBe('2');
 });
 
 it('gives way to the real images that a person names', async () => {
   vi.stubEnv('LAB_FE_IMAGE', '/images/fe.tar').stubEnv('LAB_BE_IMAGE', '/images/be.tar');
-  const imported: string[] = [];
-  const importImage = async (file: string, name: string) => void imported.push(`${file} ${name}`);
-  const images = await starRocksImages('3.5.1');
-  vi.unstubAllEnvs();
-  await images.importInto({ importImage });
-  await images.remove();
-  expect(imported).toEqual(['/images/fe.tar starrocks/fe-ubuntu:3.5.1', '/images/be.tar starrocks/be-ubuntu:3.5.1']);
+  const importImage = vi.fn();
+  await importStarRocks({ importImage }, '3.5.1').finally(() => vi.unstubAllEnvs());
+  expect(importImage.mock.calls.flat()).toMatchObject([
+    { file: '/images/fe.tar', name: 'starrocks/fe-ubuntu:3.5.1', borrowsNode: false },
+    { file: '/images/be.tar', name: 'starrocks/be-ubuntu:3.5.1', borrowsNode: false },
+  ]);
 });

@@ -24,6 +24,8 @@ const welcome =
  * Writes a root file system for `docker import FILE NAME:TAG` with what we use of the official image: bash, coreutils,
  * grep, sed, awk, mysql, curl and `/opt/starrocks/<kind>`. Copies everything from this machine, with its libraries and
  * without the network. Throws if a program is missing.
+ *
+ * Of Node it has only the libraries. Node itself is nine tenths of an image, so a lab shares one file among all engines.
  */
 export async function buildImageTar(kind: Kind, outFile: string, options: { readonly version: string }): Promise<void> {
   const programs = [...needed.split(' '), ...welcome.split(' ').filter(name => which(name) !== null)];
@@ -31,6 +33,7 @@ export async function buildImageTar(kind: Kind, outFile: string, options: { read
     const bundles = await buildStandIn(join(root, '../bundles'));
     installKind(join(root, 'opt/starrocks'), kind, options.version, bundles);
     installClients(join(root, 'usr/bin'), bundles);
+    rmSync(join(root, 'usr/bin/node'));
   });
 }
 
