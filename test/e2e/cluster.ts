@@ -235,9 +235,19 @@ export const column = (rows: RunReport['frontends'], name: string): string[] => 
 
 /**
  * Polls until this is the answer. `expect.poll` belongs to one test and does not work for tests that run side by side.
+ * After a wrong answer it rests as long as the question took: a `status` takes the processors from the nodes it waits for.
  */
-export const becomes = <T>(ask: () => Promise<T>, wanted: T): Promise<void> =>
-  vi.waitFor(async () => expect(await ask()).toEqual(wanted), { timeout: patience(90_000), interval: 500 });
+export function becomes<T>(ask: () => Promise<T>, wanted: T): Promise<void> {
+  let restMs = 0;
+  const answersRight = async (): Promise<void> => {
+    await sleep(restMs);
+    const begun = performance.now();
+    const answer = await ask();
+    restMs = performance.now() - begun;
+    expect(answer).toEqual(wanted);
+  };
+  return vi.waitFor(answersRight, { timeout: patience(90_000), interval: 500 });
+}
 
 /** The smallest number of nodes that answered at the same time. */
 export interface Fewest {

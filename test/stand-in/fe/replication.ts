@@ -57,7 +57,7 @@ interface Follower {
   heard: number;
 }
 
-const pingMs = scaled(1000, 100);
+const pingMs = scaled(1000, 400);
 const silenceMs = scaled(30_000, 2500);
 const ackMs = scaled(10_000, 2000);
 const answerMs = scaled(2000, 1000);
