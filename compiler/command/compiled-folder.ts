@@ -12,7 +12,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
-import { firstOf } from '../diagnostics/counted.ts';
+import { someNames } from '../diagnostics/counted.ts';
 import { visible } from '../diagnostics/visible.ts';
 import type { EmittedFile } from '../emit/host-folder.ts';
 import { isConfFile } from '../emit/service-folders.ts';
@@ -44,7 +44,7 @@ export function readIfThere(file: string): string | null {
 
 export const named = (out: string, paths: readonly string[]): string =>
   visible(
-    firstOf(
+    someNames(
       paths.map(path => join(out, path)),
       5,
     ),

@@ -1,5 +1,5 @@
-/** How a command of the compiler reads and writes files, and ends. */
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+/** How a command of the compiler reads files, and ends. */
+import { readFileSync } from 'node:fs';
 
 /** A mistake of the user: the command prints the message without a stack trace. */
 export class Refusal extends Error {}
@@ -15,12 +15,6 @@ export function readOrRefuse(file: string, hint: string): Buffer {
 }
 
 export const readClusterFile = (file: string): Buffer => readOrRefuse(file, 'Name another file with --cluster FILE.');
-
-/** Renames the new file into place, so that a kill leaves the old one complete. */
-export function writeWhole(file: string, text: string, mode = 0o666): void {
-  writeFileSync(`${file}.next`, text, { mode });
-  renameSync(`${file}.next`, file);
-}
 
 /** Runs a command and sets the exit code. Prints refusals and disk errors as one line instead of throwing them. */
 export function finish(command: () => number): void {

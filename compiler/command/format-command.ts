@@ -1,4 +1,5 @@
 /** Writes the clean form of each value into the cluster file. */
+
 import { statSync } from 'node:fs';
 import { Command } from 'commander';
 import { formEdits } from '../forms/format.ts';
@@ -7,7 +8,8 @@ import { readCluster } from '../read.ts';
 import { decodeText } from '../source/decode.ts';
 import { type Edit, edited } from '../source/edit.ts';
 import { lineAt } from '../source/span.ts';
-import { finish, readClusterFile, say, writeWhole } from './finish.ts';
+import { finish, readClusterFile, say } from './finish.ts';
+import { writeWhole } from './write-whole.ts';
 
 interface FormatOptions {
   readonly cluster: string;

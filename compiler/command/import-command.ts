@@ -1,8 +1,9 @@
 /** Makes a cluster file from env files that somebody keeps by hand. */
+
 import { existsSync, mkdirSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { Command } from 'commander';
-import { firstOf, plural } from '../diagnostics/counted.ts';
+import { plural, someNames } from '../diagnostics/counted.ts';
 import { visible } from '../diagnostics/visible.ts';
 import { inCleanForm } from '../forms/format.ts';
 import { readKind } from '../forms/kinds.ts';
@@ -10,7 +11,8 @@ import { type HostEnv, importEnvFiles, serviceOf } from '../import/import-env-fi
 import { importTopology, isTopology } from '../import/import-topology.ts';
 import { RECOMMENDED } from '../releases/release-table.ts';
 import { decodeText } from '../source/decode.ts';
-import { finish, Refusal, readOrRefuse, say, writeWhole } from './finish.ts';
+import { finish, Refusal, readOrRefuse, say } from './finish.ts';
+import { writeWhole } from './write-whole.ts';
 
 /** Where the cluster file is written. */
 export interface ImportTarget {
@@ -120,7 +122,7 @@ function unusedBeside(app: string, services: HostEnv['services']): string[] {
   const others = readdirSync(dirname(app), { withFileTypes: true }).filter(one => one.isFile() && !read.has(one.name));
   if (others.length === 0) return [];
   const names = others.map(({ name }) => name).sort();
-  return [`${dirname(app)}: not read: ${firstOf(names, 8)}.`];
+  return [`${dirname(app)}: not read: ${someNames(names, 8)}.`];
 }
 
 export const importFiles = (files: string[], options: ImportOptions): void => finish(() => runImport(files, options));

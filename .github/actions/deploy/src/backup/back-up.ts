@@ -1,4 +1,5 @@
 import { periodSeconds } from '#compiler/contract/backup-period.ts';
+import { plural } from '#compiler/diagnostics/counted.ts';
 import { DeployError, type Problem, problem } from '../error.ts';
 import type { RunReport } from '../report/run-report.ts';
 import type { RunOptions } from '../run/run-state.ts';
@@ -18,7 +19,6 @@ import {
 import { isProofDatabase } from '../starrocks/backup/proof-database.ts';
 import type { Database } from '../starrocks/backup/snapshot-job.ts';
 import { DATABASES, OWN_DATABASE } from '../starrocks/replicas.ts';
-import { plural } from '../world/plural.ts';
 import { BucketRun, type Means, prepareForAll, timeText } from './bucket-run.ts';
 import { deleteOld } from './delete-old.ts';
 import { beginMetadata } from './metadata.ts';

@@ -1,7 +1,7 @@
+import { plural } from '#compiler/diagnostics/counted.ts';
 import { DeployError } from '../error.ts';
 import { surplus } from '../starrocks/backup/surplus.ts';
 import { runningBackups } from '../starrocks/backup-jobs.ts';
-import { plural } from '../world/plural.ts';
 import type { BucketRun } from './bucket-run.ts';
 
 /** Deletes the backups that are too many. If that fails, the new backup is no worse for it, and the next run tries again. */

@@ -1,7 +1,6 @@
+import { plural, someNames } from '#compiler/diagnostics/counted.ts';
 import { visible } from '../safe-text/visible.ts';
-import { someNames } from '../some-names.ts';
 import { type Backup, begunIn } from '../starrocks/backup/manifest.ts';
-import { plural } from '../world/plural.ts';
 import { timeText } from './bucket-run.ts';
 
 /** Returns a line for each backup: when it was begun, its name, and what it holds and lacks. */

@@ -1,5 +1,5 @@
+import { someNames } from '#compiler/diagnostics/counted.ts';
 import { type Problem, problem } from '../error.ts';
-import { someNames } from '../some-names.ts';
 import type { Restored } from '../starrocks/backup/restore-database.ts';
 
 /** Returns a problem for each table that came back without all its rows. @param nameOf how the reader knows a table */

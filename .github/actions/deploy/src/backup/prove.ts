@@ -1,3 +1,4 @@
+import { plural } from '#compiler/diagnostics/counted.ts';
 import { DeployError, problem } from '../error.ts';
 import { chooseSample, type Sample } from '../starrocks/backup/choose-sample.ts';
 import { sameValues } from '../starrocks/backup/compare-values.ts';
@@ -6,7 +7,6 @@ import { type Partitions, readPartitions } from '../starrocks/backup/partitions.
 import { inProofDatabase, removeLeftProofs } from '../starrocks/backup/proof-database.ts';
 import { type Restored, restoreDatabase } from '../starrocks/backup/restore-database.ts';
 import { type Counted, isUnchanged, type RowCounts } from '../starrocks/backup/row-counts.ts';
-import { plural } from '../world/plural.ts';
 import type { BucketRun } from './bucket-run.ts';
 import { lostRows } from './lost-rows.ts';
 import { isProof, noteProof } from './proof.ts';

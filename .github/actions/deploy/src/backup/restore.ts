@@ -1,3 +1,4 @@
+import { plural } from '#compiler/diagnostics/counted.ts';
 import type { Env } from '../github/client.ts';
 import type { RunReport } from '../report/run-report.ts';
 import type { OnProgress } from '../run/contract.ts';
@@ -16,7 +17,6 @@ import { ALL, besideOf, type Present, planRestore, type Restoring } from '../sta
 import { splitStatements } from '../starrocks/split-statements.ts';
 import { SqlFailure } from '../starrocks/sql-failure.ts';
 import { clause } from '../starrocks/sql-reader.ts';
-import { plural } from '../world/plural.ts';
 import { BucketRun, type Means, prepareForAll, timeText } from './bucket-run.ts';
 import { chosenBackup } from './chosen-backup.ts';
 import { lostRows } from './lost-rows.ts';

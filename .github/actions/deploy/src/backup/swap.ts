@@ -1,3 +1,4 @@
+import { plural } from '#compiler/diagnostics/counted.ts';
 import {
   exchange,
   loadsInto,
@@ -9,7 +10,6 @@ import {
 } from '../starrocks/backup/swap-table.ts';
 import { SqlFailure } from '../starrocks/sql-failure.ts';
 import { clause } from '../starrocks/sql-reader.ts';
-import { plural } from '../world/plural.ts';
 import type { BucketRun } from './bucket-run.ts';
 
 /**

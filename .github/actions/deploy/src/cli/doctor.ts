@@ -1,6 +1,7 @@
 import { dirname, resolve } from 'node:path';
 import { $ } from 'zx/core';
 import { standsIn } from '#compiler/command/find-clusters.ts';
+import { plural } from '#compiler/diagnostics/counted.ts';
 import { type Checked, checked } from '../diagnose/checks.ts';
 import { hostOf, repositoryOf } from '../github/server.ts';
 import { checksScreen } from '../report/checks-screen.ts';
@@ -11,7 +12,6 @@ import { readDesired } from '../repository/desired.ts';
 import { dataFolders } from '../review/data-folders.ts';
 import { type Examination, Examiner } from '../run/examine.ts';
 import { prepareWithoutSql } from '../run/start.ts';
-import { plural } from '../world/plural.ts';
 import { checkGitHub, gitHubSteps } from './at-github.ts';
 import { checkout, NEEDED } from './checkout.ts';
 import { lackingIn, prepareMachines } from './prepare-machines.ts';

@@ -1,3 +1,4 @@
+import { plural } from '#compiler/diagnostics/counted.ts';
 import { DeployError, type Problem } from '../error.ts';
 import { runAttached, stopAttached } from '../machine/attached.ts';
 import { addressRange } from '../report/address-range.ts';
@@ -8,7 +9,6 @@ import type { Attached } from '../ssh/connect.ts';
 import { quote } from '../ssh/quote.ts';
 import type { Reach } from '../ssh/reach.ts';
 import { containersOf } from '../world/place.ts';
-import { plural } from '../world/plural.ts';
 import { Lines, written } from './named-lines.ts';
 import { machinesOf, ownReach, type SiteMachine, type SiteOptions } from './site.ts';
 

@@ -1,4 +1,4 @@
-import { shortIpv6 } from '#compiler/contract/address.ts';
+import { shortIpv6, splitPort } from '#compiler/contract/address.ts';
 import { DeployError } from '../error.ts';
 
 const QUERY_PORT = 9030;
@@ -8,9 +8,8 @@ const QUERY_PORT = 9030;
  * @throws DeployError E_ADDRESS
  */
 export function feAddress(given: string): { readonly host: string; readonly query_port: number } {
-  const [, plain, inBrackets, port = String(QUERY_PORT)] =
-    /^(?:([A-Za-z0-9][A-Za-z0-9._-]*)|\[(.*)\])(?::(\d{1,5}))?$/.exec(given.trim()) ?? [];
-  const host = plain ?? shortIpv6(inBrackets ?? given.trim());
+  const { host: written, port = QUERY_PORT } = splitPort(given.trim());
+  const host = /^[A-Za-z0-9][\w.-]*$/.test(written) ? written : shortIpv6(written.replace(/^\[(.*)\]$/, '$1'));
   const query_port = Number(port);
   if (host !== undefined && query_port > 0 && query_port < 65_536) return { host, query_port };
   throw new DeployError({

@@ -1,4 +1,5 @@
 import { capital } from '#compiler/diagnostics/capital.ts';
+import { plural } from '#compiler/diagnostics/counted.ts';
 import { DeployError } from '../error.ts';
 import { type Assessment, assess } from '../look/assessment.ts';
 import { page } from '../look/page.ts';
@@ -7,7 +8,6 @@ import type { MachinesSeen, RunningNode } from '../machine/machine-seen.ts';
 import type { KnownHosts } from '../ssh/known-hosts.ts';
 import type { ClusterSeen } from '../starrocks/cluster-seen.ts';
 import { LIMITS, surveyCluster } from '../starrocks/survey.ts';
-import { plural } from '../world/plural.ts';
 import { unknown } from '../world/world.ts';
 import { feAddress } from './fe-address.ts';
 import { ownKeys } from './own-keys.ts';

@@ -1,9 +1,9 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { plural } from '#compiler/diagnostics/counted.ts';
 import { DeployError } from '../error.ts';
 import { problemText } from '../report/problem-text.ts';
 import { readDesired } from '../repository/desired.ts';
 import { checkFreshness } from '../repository/freshness.ts';
-import { plural } from '../world/plural.ts';
 import { freePorts } from './free-ports.ts';
 import { type Deployed, type Occupied, occupied } from './occupied.ts';
 import { ownReach } from './site.ts';

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { plural } from '#compiler/diagnostics/counted.ts';
 import { addressRange } from '../report/address-range.ts';
 import { hostsOf, type Lacking, lackingOn, preparationText } from '../report/preparation-text.ts';
 import { marked } from '../report/wrapped.ts';
 import type { Examination, ExaminedMachine, Examiner } from '../run/examine.ts';
-import { plural } from '../world/plural.ts';
 import { askYesNo, canAsk } from './ask.ts';
 import { say } from './say.ts';
 

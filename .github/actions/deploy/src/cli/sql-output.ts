@@ -1,3 +1,4 @@
+import { plural } from '#compiler/diagnostics/counted.ts';
 import { DeployError } from '../error.ts';
 import { problemText } from '../report/problem-text.ts';
 import { resultTable, vertical } from '../report/result-table.ts';
@@ -6,7 +7,6 @@ import { visibleLine } from '../safe-text/visible.ts';
 import { StatementError, type Value } from '../starrocks/answer.ts';
 import type { LeaderSession } from '../starrocks/leader-session.ts';
 import type { TypedStatement } from '../starrocks/split-statements.ts';
-import { plural } from '../world/plural.ts';
 import { written } from './named-lines.ts';
 
 /** `table` for a person, the others for programs. */

@@ -1,10 +1,11 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { nameOf, type SshPlace, withoutKey } from '../diagnose/host-keys.ts';
 import { readDesired } from '../repository/desired.ts';
 import { readKnownHosts } from '../repository/known-hosts-file.ts';
 import { type Connection, type ConnectOptions, reachThroughBastion } from '../ssh/connect.ts';
 import { counting } from '../ssh/counters.ts';
 import { fetchHostKey } from '../ssh/fetch-host-key.ts';
-import { type HostKey, hostName, type KnownHosts, keysOf, recognise } from '../ssh/known-hosts.ts';
+import type { HostKey, KnownHosts } from '../ssh/known-hosts.ts';
 import { addHostKeys } from './add-host-keys.ts';
 import { learnKeys } from './learn-keys.ts';
 import { ownKeys } from './own-keys.ts';
@@ -21,16 +22,11 @@ export interface TrustOptions {
 /** Asks each machine whose key nobody knows for it, shows the fingerprints, and writes them after a yes. */
 export async function trust(options: TrustOptions): Promise<number> {
   const { cluster } = await readDesired(options.generated);
-  const unknown = (known: KnownHosts) => {
-    const all = places(cluster);
-    recognise(known, all);
-    return all.filter(({ host, port }) => keysOf(known, host, port).keys.length === 0);
-  };
-  const direct = unknown(await readKnownHosts(options.knownHosts)).filter(({ behind }) => behind === null);
+  const direct = withoutKey(cluster, await readKnownHosts(options.knownHosts)).filter(({ behind }) => behind === null);
   const first = await learn(direct, options, place => fetchHostKey(place, cluster.timeouts.ssh));
   // Machines behind a bastion can be asked only after the bastion's own key is known.
   const known = await readKnownHosts(options.knownHosts);
-  const behind = unknown(known).filter(place => place.behind !== null);
+  const behind = withoutKey(cluster, known).filter(place => place.behind !== null);
   if (direct.length + behind.length === 0) {
     process.stdout.write(
       'Every machine has a host key already, in cluster.yaml or in the known_hosts file. To replace one, delete it there.\n',
@@ -46,35 +42,11 @@ export async function trust(options: TrustOptions): Promise<number> {
   return [first, second].some(one => one === 'incomplete' || one === 'refused') ? 1 : 0;
 }
 
-const nameOf = ({ host, port }: Place): string => hostName(host, port);
-
 /** `incomplete`: some machine did not show its key. `refused`: the person said no. */
 type Learnt = 'written' | 'only shown' | 'refused' | 'incomplete';
 
-interface Place {
-  readonly host: string;
-  readonly port: number;
-  /** The host behind a bastion, or null: it is reached from here. */
-  readonly behind: CompiledHost | null;
-}
-
-/** Hosts and bastions that cluster.yaml pins no key of. */
-function places({ hosts }: ClusterJson): Place[] {
-  const found = hosts
-    .filter(({ maintenance }) => !maintenance)
-    .flatMap((host): (Place & { host_key: string | null })[] => {
-      const { bastion } = host.ssh;
-      return [
-        { ...host.ssh, behind: bastion === null ? null : host },
-        ...(bastion === null ? [] : [{ ...bastion, behind: null }]),
-      ];
-    });
-  const unpinned = found.filter(({ host_key }) => host_key === null);
-  return [...new Map(unpinned.map(place => [hostName(place.host, place.port), place])).values()];
-}
-
 async function learnBehind(
-  behind: readonly Place[],
+  behind: readonly SshPlace[],
   options: TrustOptions,
   { timeouts }: ClusterJson,
   knownHosts: KnownHosts,
@@ -105,9 +77,9 @@ const WHY_NOT = {
 };
 
 async function learn(
-  asked: readonly Place[],
+  asked: readonly SshPlace[],
   options: TrustOptions,
-  fetch: (place: Place) => Promise<HostKey>,
+  fetch: (place: SshPlace) => Promise<HostKey>,
 ): Promise<Learnt> {
   if (asked.length === 0) return 'written';
   const { keys, said, isComplete } = await learnKeys(asked, fetch, options);

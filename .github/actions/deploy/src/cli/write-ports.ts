@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { confIn } from '#compiler/command/compiled-folder.ts';
+import { writeWhole } from '#compiler/command/write-whole.ts';
 import { compile } from '#compiler/compile.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { inCleanForm } from '#compiler/forms/format.ts';
@@ -7,7 +8,6 @@ import { beLabel } from '#compiler/ports/names.ts';
 import { rewritePorts, type WantedPorts } from '#compiler/ports/rewrite.ts';
 import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError } from '../error.ts';
-import { writeWhole } from '../install/repository-disk.ts';
 
 /** The cluster file with other ports, and the places in it where a person has to write them. */
 interface Written {

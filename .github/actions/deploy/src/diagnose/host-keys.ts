@@ -1,4 +1,4 @@
-import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { hostName, type KnownHosts, keysOf, parseKnownHosts, recognise } from '../ssh/known-hosts.ts';
 
 /** Reads a known_hosts file for the machines of a cluster. @throws DeployError E_KNOWN_HOSTS with the line */
@@ -8,19 +8,39 @@ export function hostKeysFor(cluster: ClusterJson, text: string): KnownHosts {
   return known;
 }
 
-/**
- * Returns the machines and bastions whose key is neither in cluster.yaml nor in known_hosts, named as in known_hosts.
- */
-export function untrusted(cluster: ClusterJson, known: KnownHosts): string[] {
-  const places = unpinned(cluster);
-  recognise(known, places);
-  const without = places.filter(({ host, port }) => keysOf(known, host, port).keys.length === 0);
-  return [...new Set(without.map(({ host, port }) => hostName(host, port)))];
+/** An SSH server of a machine or of a bastion. */
+export interface SshPlace {
+  readonly host: string;
+  readonly port: number;
+  /** The machine behind a bastion, or null: it is reached from here. */
+  readonly behind: CompiledHost | null;
 }
 
-/** Machines and bastions whose key cluster.yaml does not pin. */
-const unpinned = ({ hosts }: ClusterJson) =>
-  hosts
-    .filter(host => !host.maintenance)
-    .flatMap(({ ssh }) => [ssh, ...(ssh.bastion === null ? [] : [ssh.bastion])])
-    .filter(({ host_key }) => host_key === null);
+/** Returns its name in known_hosts. */
+export const nameOf = ({ host, port }: SshPlace): string => hostName(host, port);
+
+/** Returns the machines and bastions whose key is neither in cluster.yaml nor in known_hosts. */
+export function withoutKey(cluster: ClusterJson, known: KnownHosts): SshPlace[] {
+  const places = unpinned(cluster);
+  recognise(known, places);
+  return places.filter(({ host, port }) => keysOf(known, host, port).keys.length === 0);
+}
+
+/** Returns the same by their names. */
+export const untrusted = (cluster: ClusterJson, known: KnownHosts): string[] => withoutKey(cluster, known).map(nameOf);
+
+/** Machines and bastions whose key cluster.yaml does not pin, each once. */
+function unpinned({ hosts }: ClusterJson): SshPlace[] {
+  const all = hosts
+    .filter(({ maintenance }) => !maintenance)
+    .flatMap((host): (SshPlace & { host_key: string | null })[] => {
+      const { bastion } = host.ssh;
+      return bastion === null
+        ? [{ ...host.ssh, behind: null }]
+        : [
+            { ...host.ssh, behind: host },
+            { ...bastion, behind: null },
+          ];
+    });
+  return [...new Map(all.filter(({ host_key }) => host_key === null).map(place => [nameOf(place), place])).values()];
+}

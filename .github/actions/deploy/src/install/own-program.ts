@@ -5,8 +5,8 @@ import { DeployError } from '../error.ts';
 import { hostOf } from '../github/server.ts';
 import { licences } from './licences.ts';
 import { ORIGIN, PROGRAM, thisRelease } from './program-files.ts';
+import { readIfThere } from './read-if-there.ts';
 import type { Release } from './release.ts';
-import { readIfThere } from './repository-disk.ts';
 
 /** @throws DeployError E_NOT_BUILT */
 export function ownRelease(): Release {

@@ -1,7 +1,9 @@
 /** Brings a newer release of the program into a repository that `init` wrote. */
+
 import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { writeWhole } from '#compiler/command/write-whole.ts';
 import { DeployError } from '../error.ts';
 import type { Env } from '../github/client.ts';
 import { NoRelease, SAY_ONCE } from '../github/release-assets.ts';
@@ -9,8 +11,8 @@ import { runProgram } from '../run-program.ts';
 import { changesSince, isNewer } from './changelog.ts';
 import { fetchRelease } from './fetch-release.ts';
 import { ORIGIN, originText, PROGRAM, SCHEMA } from './program-files.ts';
+import { readIfThere } from './read-if-there.ts';
 import type { Release } from './release.ts';
-import { readIfThere, writeWhole } from './repository-disk.ts';
 import { planUpdate, type UpdatePlan } from './update-plan.ts';
 
 export interface Update {

@@ -1,9 +1,9 @@
+import { plural, someNames } from '#compiler/diagnostics/counted.ts';
 import { isAtLeast, releaseOf } from '#compiler/releases/order.ts';
 import { UNUSABLE } from '#compiler/releases/release-table.ts';
 import { addressRange } from '../report/address-range.ts';
 import type { ClusterSeen, Settings, StorageDisk } from '../starrocks/cluster-seen.ts';
 import { bytes } from '../world/gates.ts';
-import { plural } from '../world/plural.ts';
 import { placeOf } from '../world/row.ts';
 import { differingSettings, type SettingDiffers, worded } from './settings-differ.ts';
 
@@ -123,10 +123,7 @@ function disks({ backends, disks: seen, fe_settings }: ClusterSeen): Finding[] {
   });
 }
 
-const NAMED = 5;
-
-const list = (names: readonly string[]): string =>
-  `${names.slice(0, NAMED).join(', ')}${names.length > NAMED ? ` and ${names.length - NAMED} more` : ''}`;
+const list = (names: readonly string[]): string => someNames(names, 5);
 
 function replicas({ thin_tables, backends }: ClusterSeen): Finding[] {
   if (!thin_tables.known) return [];

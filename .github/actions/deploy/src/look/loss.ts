@@ -1,6 +1,6 @@
+import { plural } from '#compiler/diagnostics/counted.ts';
 import type { Loss, Severity } from '../report/machine-table.ts';
 import { majority } from '../world/gates.ts';
-import { plural } from '../world/plural.ts';
 import type { Machine, Members } from './machine.ts';
 
 const ORDER: readonly Severity[] = ['outage', 'loads', 'unknown', 'pause', 'none'];

@@ -1,10 +1,10 @@
+import { plural } from '#compiler/diagnostics/counted.ts';
 import { gb, META_FLOOR } from '../conditions/disks.ts';
 import { HUGE_PAGES } from '../conditions/kernel.ts';
 import type { MachineSeen, MachinesSeen, RunningNode } from '../machine/machine-seen.ts';
 import { addressRange } from '../report/address-range.ts';
 import type { Settings } from '../starrocks/cluster-seen.ts';
 import { confValues, javaLine } from '../world/conf-values.ts';
-import { plural } from '../world/plural.ts';
 import { bad, type Finding, warning } from './findings.ts';
 import { differingSettings, worded } from './settings-differ.ts';
 

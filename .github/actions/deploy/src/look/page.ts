@@ -1,7 +1,7 @@
+import { plural } from '#compiler/diagnostics/counted.ts';
 import { type Colour, type Style, styled } from '../report/colour.ts';
 import { machineTable } from '../report/machine-table.ts';
 import { marked, wrapped } from '../report/wrapped.ts';
-import { plural } from '../world/plural.ts';
 import type { Assessment } from './assessment.ts';
 
 /** Returns the page for people. */

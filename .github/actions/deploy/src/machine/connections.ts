@@ -1,5 +1,6 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { noForwarding } from '../conditions/network.ts';
+import { deadline } from '../deadline.ts';
 import { DeployError } from '../error.ts';
 import { Semaphore } from '../semaphore.ts';
 import {
@@ -11,7 +12,6 @@ import {
   type LongConnection,
 } from '../ssh/connect.ts';
 import type { Ask } from '../starrocks/cluster-state.ts';
-import { deadline } from '../starrocks/deadline.ts';
 import { type HostWorld, type Known, known, unknown, type World } from '../world/world.ts';
 import { lookUpCommand, parseLookUp } from './look-up.ts';
 import { NOTHING_SEEN, observeCommand, parseObservation, type SeenBefore } from './observation.ts';
@@ -119,7 +119,7 @@ export class Connections {
     if (port === undefined || ask === undefined) return null;
     const late = () => new Error('no answer');
     try {
-      const stream = await deadline(ask.forward(host.address, port), this.#limits.timeoutMs, late);
+      const stream = await deadline(ask.forward(host.address, port), { ms: this.#limits.timeoutMs, late });
       stream.on('error', () => undefined).destroy();
       return true;
     } catch (error) {

@@ -1,9 +1,10 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { groupBy } from '../group-by.ts';
 import { afterHeartbeats } from '../world/after-heartbeats.ts';
 import { majority, replicasAway } from '../world/gates.ts';
 import { isUnheard, newestHeartbeat } from '../world/heartbeat.ts';
 import { afterOperation, type Operation, stoppedBy } from '../world/operation.ts';
-import { byHost, isTool, placesOf } from '../world/place.ts';
+import { isTool, placesOf } from '../world/place.ts';
 import type { Step } from '../world/step.ts';
 import { stepTitle } from '../world/step.ts';
 import {
@@ -123,7 +124,7 @@ function replicasLost(desired: ClusterJson, truth: Truth, steps: readonly Step[]
   const { cluster } = truth.world;
   if (!cluster.known) return [];
   const stops = stopped(truth, operationsOf(steps));
-  const holding = byHost(
+  const holding = groupBy(
     cluster.value.backends.filter(row => row.computes !== true && (!row.system_decommissioned || row.tablet_num !== 0)),
     row => row.host,
   );

@@ -1,5 +1,5 @@
 import { isIpv6 } from '#compiler/contract/address.ts';
-import { someNames } from '../some-names.ts';
+import { someNames } from '#compiler/diagnostics/counted.ts';
 import { escaped } from './markdown.ts';
 
 /** An IP address in two parts: its last number, and all before that. */

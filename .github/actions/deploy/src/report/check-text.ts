@@ -1,8 +1,7 @@
+import { plural, someNames } from '#compiler/diagnostics/counted.ts';
 import type { Diagnostic } from '#compiler/diagnostics/diagnostic.ts';
 import type { Difference } from '#compiler/stale/difference.ts';
 import { shortened, visible } from '../safe-text/visible.ts';
-import { someNames } from '../some-names.ts';
-import { plural } from '../world/plural.ts';
 import { type Annotation, bounded } from './annotations.ts';
 import { escaped, fenced } from './markdown.ts';
 

@@ -1,5 +1,5 @@
+import { plural } from '#compiler/diagnostics/counted.ts';
 import { visible } from '../safe-text/visible.ts';
-import { plural } from '../world/plural.ts';
 import { addressRange } from './address-range.ts';
 import { alike, HERE, type Told } from './checks-text.ts';
 import { type Colour, styled } from './colour.ts';

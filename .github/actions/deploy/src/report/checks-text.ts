@@ -1,9 +1,9 @@
+import { plural } from '#compiler/diagnostics/counted.ts';
 import type { Level } from '../conditions/condition.ts';
 import { type Change, commandOf } from '../conditions/fix.ts';
 import type { Checked } from '../diagnose/checks.ts';
 import { groupBy } from '../group-by.ts';
 import { visible } from '../safe-text/visible.ts';
-import { plural } from '../world/plural.ts';
 import { replaceAddress } from './address-in-text.ts';
 
 /** Names of what is checked besides the machines. */

@@ -1,10 +1,10 @@
+import { plural } from '#compiler/diagnostics/counted.ts';
 import type { Problem } from '../error.ts';
 import { groupBy } from '../group-by.ts';
 import type { FileChange } from '../review/file-changes.ts';
 import type { HostRow } from '../review/host-rows.ts';
 import type { Review, ReviewedWave } from '../review/review.ts';
 import type { SettingChange } from '../review/setting-changes.ts';
-import { plural } from '../world/plural.ts';
 import { addressCell, addressRange } from './address-range.ts';
 import { gantt } from './gantt.ts';
 import { laterBox } from './left-for-later.ts';

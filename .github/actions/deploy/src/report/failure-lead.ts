@@ -1,6 +1,6 @@
+import { plural } from '#compiler/diagnostics/counted.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
 import type { Problem } from '../error.ts';
-import { plural } from '../world/plural.ts';
 import { addressRange } from './address-range.ts';
 import { escaped, fenced, type Section } from './markdown.ts';
 import type { RunReport } from './run-report.ts';

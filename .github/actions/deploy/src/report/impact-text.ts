@@ -1,6 +1,5 @@
+import { plural, someNames } from '#compiler/diagnostics/counted.ts';
 import type { Impact } from '../plan/impact.ts';
-import { someNames } from '../some-names.ts';
-import { plural } from '../world/plural.ts';
 import type { WaveReport } from './run-report.ts';
 
 const SHOWN = 4;

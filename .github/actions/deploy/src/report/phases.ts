@@ -1,8 +1,8 @@
 import { inOrder } from '#compiler/contract/address.ts';
+import { plural } from '#compiler/diagnostics/counted.ts';
 import { groupBy } from '../group-by.ts';
 import type { Impact } from '../plan/impact.ts';
 import { isTool } from '../world/place.ts';
-import { plural } from '../world/plural.ts';
 import type { Action } from '../world/step.ts';
 import { impactText } from './impact-text.ts';
 import type { WaveReport } from './run-report.ts';

@@ -1,5 +1,5 @@
+import { plural } from '#compiler/diagnostics/counted.ts';
 import { groupBy } from '../group-by.ts';
-import { plural } from '../world/plural.ts';
 import type { RowChange, RowContract } from '../world/row-contract.ts';
 import { addressRange } from './address-range.ts';
 import { escaped, head, NO_SECTION, row, type Section } from './markdown.ts';

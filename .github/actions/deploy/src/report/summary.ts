@@ -1,7 +1,7 @@
+import { plural } from '#compiler/diagnostics/counted.ts';
 import type { Problem } from '../error.ts';
 import { groupBy } from '../group-by.ts';
 import type { Deviation } from '../verify/deviation.ts';
-import { plural } from '../world/plural.ts';
 import { addressCell } from './address-range.ts';
 import { failure } from './failure-lead.ts';
 import { interruptionText } from './interruption-text.ts';

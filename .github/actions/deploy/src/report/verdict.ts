@@ -1,10 +1,9 @@
 import { capital } from '#compiler/diagnostics/capital.ts';
+import { plural, someNames } from '#compiler/diagnostics/counted.ts';
 import { causeText } from '../diagnose/diagnosis.ts';
 import type { Problem } from '../error.ts';
-import { someNames } from '../some-names.ts';
 import { VERBS } from '../verbs.ts';
 import { isLateBackup } from '../verify/backups.ts';
-import { plural } from '../world/plural.ts';
 import { addressAt } from './address-in-text.ts';
 import { addressRange } from './address-range.ts';
 import type { MachineState } from './machine-table.ts';

@@ -1,5 +1,5 @@
+import { someNames } from '#compiler/diagnostics/counted.ts';
 import { DeployError } from '../error.ts';
-import { someNames } from '../some-names.ts';
 import { check } from './check-generated.ts';
 
 /**

@@ -1,5 +1,5 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { someNames } from '../some-names.ts';
+import { someNames } from '#compiler/diagnostics/counted.ts';
 import type { HostWorld } from '../world/world.ts';
 
 const SHOWN = 3;

@@ -1,8 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { plural, someNames } from '#compiler/diagnostics/counted.ts';
 import { upgradeWarnings, versionChange } from '../rules/upgrade.ts';
-import { someNames } from '../some-names.ts';
 import { isProxy, isTool } from '../world/place.ts';
-import { plural } from '../world/plural.ts';
 import { lookAt, neverRan, type View } from '../world/situation.ts';
 import { type Action, outagesOf, RESTARTS, type Step } from '../world/step.ts';
 import type { World } from '../world/world.ts';

@@ -1,8 +1,8 @@
 import { hostFolder } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { plural } from '#compiler/diagnostics/counted.ts';
 import { changesSince } from '#compiler/emit/kept-digests.ts';
 import { placesOf } from '../world/place.ts';
-import { plural } from '../world/plural.ts';
 import type { Sides } from './sides.ts';
 
 /**

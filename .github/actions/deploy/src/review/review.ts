@@ -1,11 +1,11 @@
 import { hostFolder } from '#compiler/contract/address.ts';
+import { plural } from '#compiler/diagnostics/counted.ts';
 import { DIGESTS, readDigests } from '#compiler/emit/kept-digests.ts';
 import type { Problem } from '../error.ts';
 import { type Impact, impacts } from '../plan/impact.ts';
 import { makePlan } from '../plan/plan.ts';
 import { type Bar, timeline } from '../plan/timeline.ts';
 import { liveChanges } from '../world/live-changes.ts';
-import { plural } from '../world/plural.ts';
 import { type RowContract, rowContract } from '../world/row-contract.ts';
 import { convergeAll } from '../world/situation.ts';
 import type { Step } from '../world/step.ts';

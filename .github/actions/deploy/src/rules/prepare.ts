@@ -1,4 +1,4 @@
-import { byHost } from '../world/place.ts';
+import { groupBy } from '../group-by.ts';
 import type { Node, View } from '../world/situation.ts';
 import { current, reachable, running, staleFiles } from '../world/situation.ts';
 import type { Next, Step } from '../world/step.ts';
@@ -12,7 +12,7 @@ export function prepare(v: View): Next | null {
   const chosen = [...v.frontends, ...v.backends].filter(reachable);
   const hosts = new Set(chosen.filter(node => lacksSomething(v, node)).map(node => node.host));
   if (hosts.size === 0) return null;
-  const there = byHost(chosen, node => node.host.address);
+  const there = groupBy(chosen, node => node.host.address);
   const steps = v.desired.hosts.flatMap((host): Step[] => {
     const nodes = there.get(host.address) ?? [];
     const machine = nodes[0]?.machine;

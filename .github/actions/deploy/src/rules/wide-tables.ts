@@ -1,5 +1,5 @@
+import { plural, someNames } from '#compiler/diagnostics/counted.ts';
 import type { Problem } from '../error.ts';
-import { plural } from '../world/plural.ts';
 import { type BeNode, computing, type View } from '../world/situation.ts';
 import type { WideTable } from '../world/world.ts';
 
@@ -11,13 +11,12 @@ export function keptByTables(v: View, node: BeNode): Problem | null {
   const tables = v.rows?.wide_tables ?? [];
   if (tables.length === 0) return null;
   const stay = v.backends.filter(one => !computing(one)).length;
-  const named = tables.slice(0, NAMED).map(({ database, table, replicas }) => `${database}.${table} (${replicas})`);
-  const others = tables.length > NAMED ? ` and ${tables.length - NAMED} more` : '';
+  const named = tables.map(({ database, table, replicas }) => `${database}.${table} (${replicas})`);
   const [statement, ...more] = tables.flatMap(table => lower(table, stay));
   const single = more.length === 0 && !statement?.includes('`');
   return {
     ...{ code: 'E_TABLE_REPLICAS', host: node.host.address, step: 'plan' },
-    message: `${node.service.name} on ${node.host.address} cannot leave: ${plural(stay, 'BE')} would stay, and these tables need more replicas: ${named.join(', ')}${others}.`,
+    message: `${node.service.name} on ${node.host.address} cannot leave: ${plural(stay, 'BE')} would stay, and these tables need more replicas: ${someNames(named, NAMED)}.`,
     hint: `${single ? `Run \`${statement}\`` : 'Run these statements'}, then deploy again; or keep the BE in cluster.yaml.`,
     ...(!single && { detail: [statement ?? '', ...more] }),
   };

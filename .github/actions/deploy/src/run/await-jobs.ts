@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { plural } from '#compiler/diagnostics/counted.ts';
 import type { Problem } from '../error.ts';
 import type { RunningJobs } from '../starrocks/running-jobs.ts';
-import { plural } from '../world/plural.ts';
 import { down, drainedEmpty, holders, members, type View } from '../world/situation.ts';
 import { type Step, stoppedNodes } from '../world/step.ts';
 import type { RunPolicy } from './contract.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { plural } from '#compiler/diagnostics/counted.ts';
 import { takersOf } from '../world/after-heartbeats.ts';
-import { plural } from '../world/plural.ts';
 import { computing, firstMemory, type View, view } from '../world/situation.ts';
 import { type Step, stoppedNodes } from '../world/step.ts';
 import type { World } from '../world/world.ts';

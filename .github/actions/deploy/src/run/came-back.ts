@@ -1,8 +1,8 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { deadline } from '../deadline.ts';
 import { DeployError } from '../error.ts';
 import { removedHosts } from '../repository/removed-hosts.ts';
 import { Reach } from '../ssh/reach.ts';
-import { deadline } from '../starrocks/deadline.ts';
 import { machinesOf, type World } from '../world/world.ts';
 import type { RunOptions } from './run-state.ts';
 
@@ -24,7 +24,9 @@ export async function cameBack(options: RunOptions, { hosts }: World): Promise<C
   const found = await Promise.all(
     removed
       .filter(({ address }) => unseen.has(address))
-      .map(async host => ((await deadline(runs(host, options), LIMIT_MS, late).catch(() => false)) ? [host] : [])),
+      .map(async host =>
+        (await deadline(runs(host, options), { ms: LIMIT_MS, late }).catch(() => false)) ? [host] : [],
+      ),
   );
   return found.flat();
 }

@@ -1,9 +1,9 @@
 import type { Duplex, Readable, Writable } from 'node:stream';
 import type { Client, ClientChannel } from 'ssh2';
 import { hostPort } from '#compiler/contract/address.ts';
+import { deadline } from '../deadline.ts';
 import { DeployError } from '../error.ts';
 import { ALLOW_FORWARDING } from './allow-forwarding.ts';
-import { bounded } from './bounded.ts';
 import { hostName } from './known-hosts.ts';
 import { type LoginOptions, logIn } from './login.ts';
 import { type Access, cancelled, lost } from './login-failure.ts';
@@ -156,7 +156,7 @@ function connection(
     });
   const started = async <T>(command: string, listen: (stream: ClientChannel) => T) => {
     const opening = channel(command, listen);
-    return bounded(opening, {
+    return deadline(opening, {
       ms: limitSeconds * 1000,
       late: () => timedOut(address, limitSeconds * 1000, 'ssh'),
       stops: [lostWhile('a command was started')],
@@ -193,7 +193,7 @@ function connection(
         return { result };
       });
       const run = opening.then(({ heard }) => heard.result);
-      return bounded(run, {
+      return deadline(run, {
         ms: timeoutMs,
         late: () => timedOut(address, timeoutMs, 'query'),
         stops: [lostWhile('a command ran'), [signal, () => cancelled(address)]],

@@ -2,8 +2,8 @@ import { connect as openSocket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import ssh2, { type Client, type ConnectConfig } from 'ssh2';
+import { deadline } from '../deadline.ts';
 import { DeployError } from '../error.ts';
-import { bounded } from './bounded.ts';
 import type { Counters } from './counters.ts';
 import { type Credentials, keyringOf } from './credentials.ts';
 import { earlyWords } from './early-words.ts';
@@ -124,7 +124,7 @@ interface Login {
 /** Asks for the passphrase. Without it, the next login goes on with other keys. */
 async function unlock(key: OwnKey, { access, options, keyring }: Login): Promise<void> {
   if (key.publicKey !== null) keyring.accept(key);
-  await bounded(key.unlock(), {
+  await deadline(key.unlock(), {
     // The question has its own limit.
     ms: 2 ** 31 - 1,
     late: () => cancelled(access.address),
@@ -166,7 +166,7 @@ async function attempted(login: Login): Promise<Client> {
     await handshake(client, stream, login);
   };
   try {
-    await bounded(work(), {
+    await deadline(work(), {
       ms: limitSeconds * 1000,
       late: () => slow(address, hostName(host, port), limitSeconds),
       stops: [[signal, () => cancelled(address)]],

@@ -18,8 +18,6 @@ import type { Fault } from './texts.ts';
 /** `setLive` carries out the other one. */
 type Lasting = Exclude<Statement, { readonly kind: 'setSettings' }>;
 
-export type { Patience };
-
 /** A leader hands over within 3 s (measured by StarRocks' developers). */
 const handOver: Patience = { limitMs: 15_000, pauseMs: 500 };
 

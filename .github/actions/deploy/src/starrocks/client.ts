@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { type Connection, createConnection, type Query } from 'mysql2';
+import { deadline } from '../deadline.ts';
 import { redact } from '../safe-text/redact.ts';
-import { bounded } from '../ssh/bounded.ts';
 import { type Answer, answerTo } from './answer.ts';
 import { type SqlRow, unreadable } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
@@ -130,7 +130,7 @@ export async function openSql(
   // Without this handler, an error at any time in the life of the connection would end the process.
   connection.on('error', () => undefined);
   const limited = <T>(work: Promise<T>, what: string): Promise<T> =>
-    bounded(work, {
+    deadline(work, {
       ms: queryTimeoutMs,
       late: () => {
         close();

@@ -1,13 +1,13 @@
 import type { Duplex } from 'node:stream';
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ToolKind } from '#compiler/contract/cluster-json.ts';
+import { deadline } from '../deadline.ts';
 import { closedPort } from '../ssh/closed-port.ts';
 import { majority } from '../world/gates.ts';
 import { ROOT } from '../world/place.ts';
 import { isVoter, leaderRow } from '../world/row.ts';
 import { type ClusterRows, type Known, known, unknown } from '../world/world.ts';
 import type { Sql } from './client.ts';
-import { deadline } from './deadline.ts';
 import { httpGet } from './http-get.ts';
 import { type Account, aboutPassword, login } from './login.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
@@ -185,7 +185,7 @@ export async function bounded<T>(
   };
   const late = () => new SqlFailure('timeout', `no answer within ${timeoutMs / 1000} s`);
   try {
-    return await deadline(look(connect), timeoutMs, late);
+    return await deadline(look(connect), { ms: timeoutMs, late });
   } finally {
     over = true;
     for (const stream of streams) stream.destroy();
@@ -239,7 +239,8 @@ async function totalsOf(
     return tabletTotals(await sql.query("SHOW PROC '/statistic'"));
   };
   // This statement walks over every tablet: if it is slow, the rows that are already here must not be lost.
-  return deadline(look(), timeoutMs / 4, () => new SqlFailure('timeout', 'slow')).catch(() => tabletTotals([]));
+  const late = () => new SqlFailure('timeout', 'slow');
+  return deadline(look(), { ms: timeoutMs / 4, late }).catch(() => tabletTotals([]));
 }
 
 async function answersSql(connect: Connect, options: AskOptions): Promise<boolean> {

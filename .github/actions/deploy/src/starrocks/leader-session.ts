@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hostPort } from '#compiler/contract/address.ts';
+import { deadline } from '../deadline.ts';
 import { DeployError } from '../error.ts';
 import type { Answer } from './answer.ts';
 import { connectSql, type PersonalSql } from './client.ts';
 import { type Ask, observeCluster } from './cluster-state.ts';
-import { deadline } from './deadline.ts';
 import type { Account } from './login.ts';
 import { SqlFailure } from './sql-failure.ts';
 import { passes } from './texts.ts';
@@ -161,10 +161,12 @@ export class LeaderSession {
     const closed = (why: unknown) =>
       new SqlFailure('closed', `${hostPort(ask.address, ways.query_port)} cannot be reached: ${why}.`);
     const connect = () =>
-      deadline(ask.forward(ask.address, ways.query_port), timeoutMs, () => closed('no answer')).catch(error => {
-        // ssh2 has errors of its own for a closed port.
-        throw error instanceof DeployError ? error : closed(error instanceof Error ? error.message : error);
-      });
+      deadline(ask.forward(ask.address, ways.query_port), { ms: timeoutMs, late: () => closed('no answer') }).catch(
+        error => {
+          // ssh2 has errors of its own for a closed port.
+          throw error instanceof DeployError ? error : closed(error instanceof Error ? error.message : error);
+        },
+      );
     const log = (given: string | null) => connectSql(connect, { user, password: given, queryTimeoutMs: timeoutMs });
     try {
       return await log(password);

@@ -4,9 +4,9 @@ import { isIP } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import aws4 from 'aws4';
+import { deadline } from '../deadline.ts';
 import { DeployError } from '../error.ts';
 import type { Ask } from './cluster-state.ts';
-import { deadline } from './deadline.ts';
 import { type VolumeSettings, withScheme } from './storage-volume.ts';
 
 interface Keys {
@@ -72,7 +72,10 @@ export async function withStorage<T>(
     send: async request => send(await open(request.url), request),
   };
   try {
-    return await deadline(work(service), timeoutMs, () => new Error(`no answer within ${timeoutMs / 1000} s`));
+    return await deadline(work(service), {
+      ms: timeoutMs,
+      late: () => new Error(`no answer within ${timeoutMs / 1000} s`),
+    });
   } catch (error) {
     if (error instanceof DeployError) throw error;
     throw new DeployError({

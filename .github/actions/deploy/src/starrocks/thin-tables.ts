@@ -1,10 +1,10 @@
+import { deadline } from '../deadline.ts';
 import { dial } from '../ssh/dial.ts';
 import { ROOT } from '../world/place.ts';
 import { type Known, known, unknown } from '../world/world.ts';
 import { connectSql, type Sql } from './client.ts';
 import type { ThinTables } from './cluster-seen.ts';
 import { type Ask, bounded, type FeOptions } from './cluster-state.ts';
-import { deadline } from './deadline.ts';
 import { allTables, ofEachTable } from './each-table.ts';
 import { login } from './login.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
@@ -52,7 +52,7 @@ export async function thinTablesByProc(
       `${Math.round(ms / 1000)} s were too short for the tables, which are too many ${oneByOne(user)}`,
     );
   try {
-    return await deadline(look(), ms, late);
+    return await deadline(look(), { ms, late });
   } catch (error) {
     if (!(error instanceof Error)) throw error;
     return unknown(clause(error.message));

@@ -1,5 +1,5 @@
+import { plural } from '#compiler/diagnostics/counted.ts';
 import { movedBackends } from './moved-machines.ts';
-import { plural } from './plural.ts';
 import { isVoter } from './row.ts';
 import type { BeNode, View } from './situation.ts';
 import {

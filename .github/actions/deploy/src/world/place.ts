@@ -1,6 +1,7 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { BeService, CompiledHost, FeService, ToolName, ToolService } from '#compiler/contract/cluster-json.ts';
 import { toolKinds, toolName } from '#compiler/monitoring/tool-kinds.ts';
+import { groupBy } from '../group-by.ts';
 import { memoize } from './memoize.ts';
 import { type BackendRow, type Container, nodeKey } from './world.ts';
 
@@ -103,24 +104,13 @@ export const placesOf = memoize((hosts: readonly CompiledHost[]): Places => {
     ...{ frontends, backends },
     all: [...frontends, ...backends],
     tools: hosts.flatMap(host => (host.tools ?? []).map(tool => at(host, tool))),
-    frontendsOf: byHost(frontends, place => place.host.address),
-    backendsOf: byHost(backends, place => place.host.address),
+    frontendsOf: groupBy(frontends, place => place.host.address),
+    backendsOf: groupBy(backends, place => place.host.address),
   };
 });
 
 /** The BE that the row is about; undefined if the places do not name it. */
 export const backendAt = ({ backendsOf }: Places, row: BackendRow): Place<BeService> | undefined =>
   backendsOf.get(row.host)?.find(place => place.service.ports.heartbeat_service_port === row.heartbeat_port);
-
-export function byHost<T>(all: readonly T[], hostOf: (one: T) => string): ByHost<T> {
-  const found = new Map<string, T[]>();
-  for (const one of all) {
-    const host = hostOf(one);
-    const there = found.get(host);
-    if (there === undefined) found.set(host, [one]);
-    else there.push(one);
-  }
-  return found;
-}
 
 export const ROOT = 'root';

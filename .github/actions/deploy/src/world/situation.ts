@@ -1,9 +1,10 @@
 import type { BeService, ClusterJson, CompiledHost, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { releaseOf, releaseOfImage } from '#compiler/releases/order.ts';
+import { groupBy } from '../group-by.ts';
 import type { Intent } from '../verbs.ts';
 import { heardSince, isUnheard, newestHeartbeat } from './heartbeat.ts';
 import { memoize } from './memoize.ts';
-import { backendAt, byHost, computes, type Place, placesOf } from './place.ts';
+import { backendAt, computes, type Place, placesOf } from './place.ts';
 import { isVoter } from './row.ts';
 import type { BackendRow, ClusterRows, Container, FeData, FrontendRow, HostWorld, Machines, World } from './world.ts';
 import { doesAnswer, machinesOf, nodeKey } from './world.ts';
@@ -169,8 +170,8 @@ export function chosenMachines({ desired, machines, request }: View): Reached[] 
 }
 
 const NO_ROWS = { frontends: [], backends: [] };
-const frontendRows = memoize((rows: ClusterRows['frontends']) => byHost(rows, row => row.host));
-const backendRows = memoize((rows: ClusterRows['backends']) => byHost(rows, row => row.host));
+const frontendRows = memoize((rows: ClusterRows['frontends']) => groupBy(rows, row => row.host));
+const backendRows = memoize((rows: ClusterRows['backends']) => groupBy(rows, row => row.host));
 
 export function view(situation: Situation): View {
   const { desired, world, request } = situation;

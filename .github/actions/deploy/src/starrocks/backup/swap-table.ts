@@ -1,5 +1,5 @@
+import { plural } from '#compiler/diagnostics/counted.ts';
 import { DeployError } from '../../error.ts';
-import { plural } from '../../world/plural.ts';
 import { sqlName } from '../quoting.ts';
 import { DATABASES, tablesStatement } from '../replicas.ts';
 import type { ClusterSql } from './cluster-sql.ts';

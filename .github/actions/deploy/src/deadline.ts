@@ -1,18 +1,17 @@
 import { setMaxListeners } from 'node:events';
-import type { DeployError } from '../error.ts';
 
 /** Limits that end the wait for a piece of work. */
 interface Bounds {
   readonly ms: number;
-  readonly late: () => DeployError;
-  readonly stops: readonly (readonly [signal: AbortSignal, reason: () => DeployError])[];
+  readonly late: () => Error;
+  readonly stops?: readonly (readonly [signal: AbortSignal, reason: () => Error])[];
 }
 
 /**
  * Settles with the work, its time limit or a signal, whichever comes first, and removes its listeners. The work itself
  * goes on until the owner of its stream closes that.
  */
-export function bounded<T>(work: Promise<T>, { ms, late, stops }: Bounds): Promise<T> {
+export function deadline<T>(work: Promise<T>, { ms, late, stops = [] }: Bounds): Promise<T> {
   return new Promise((resolve, reject) => {
     const undo: (() => void)[] = [];
     const timer = setTimeout(() => settle(() => reject(late())), ms);
