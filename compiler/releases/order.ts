@@ -1,7 +1,7 @@
 import { SERIES, type Series } from './release-table.ts';
 
-/** Returns `3.3.18` for `3.3.18-0fee310`, the form in StarRocks' rows. A release candidate keeps its name. */
-export const releaseOf = (version: string): string => version.replace(/-[0-9a-f]{7,}$/, '');
+/** Returns `3.3.18` for `3.3.18-0fee310`, the form in StarRocks' rows, whatever names the build. A release candidate keeps its name. */
+export const releaseOf = (version: string): string => version.replace(/-(?!rc\d+$)[^-]*$/, '');
 
 /** Returns the release in an image's tag, or null for a digest alone or a custom tag. */
 export const releaseOfImage = (image: string): string | null =>

@@ -17,9 +17,9 @@ export interface ConfValue {
 }
 
 /** Refuses values that StarRocks reads in another way than people, or with which a node does not start. */
-export const checkConfValues = ({ hosts, shared_data }: Draft): Finding[] => [
+export const checkConfValues = ({ hosts, shared_data, backup }: Draft): Finding[] => [
   ...hosts.flatMap(({ fe_conf, be_conf }) => [...check(fe_conf, 'fe_conf'), ...check(be_conf, 'be_conf')]),
-  ...check(shared_data?.properties ?? [], 'volume'),
+  ...[shared_data, backup].flatMap(bucket => check(bucket?.properties ?? [], 'volume')),
 ];
 
 const check = (lines: Lines, reader: ConfReader): Finding[] =>

@@ -28,8 +28,8 @@ interface Line extends Key {
 
 /** Refuses JVM options with which a node of the cluster's release does not start. */
 export function checkJavaOptions({ hosts, starrocks: { version } }: Draft): Finding[] {
-  // Thousands of hosts have the line of `defaults`.
-  const lines = new Map(hosts.flatMap(linesOf).map(line => [line.written.at.start, line]));
+  // Thousands of hosts have the line of `defaults`. By an alias, two keys may have the same one.
+  const lines = new Map(hosts.flatMap(linesOf).map(line => [`${line.name} ${line.written.at.start}`, line]));
   return [...lines.values()].flatMap(line => {
     const options = optionsIn(line.written.value);
     const unread = isReadByJvm(line.name) ? [] : options.filter(option => isMisread(option, line.kind));

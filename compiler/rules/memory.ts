@@ -15,10 +15,10 @@ export interface MemoryPlan {
 }
 
 // StarRocks' own defaults, 8 GB of heap and 90 % for the BE, are too much for a machine that has both.
-const heapAlone = 8 * gibibyte;
-const heapBesideBe = 4 * gibibyte;
-const percentAlone = 90;
-const percentBesideFe = 70;
+export const heapAlone = 8 * gibibyte;
+export const heapBesideBe = 4 * gibibyte;
+export const percentAlone = 90;
+export const percentBesideFe = 70;
 /**
  * If the BEs beside an FE may use more than this, the machine can run out of memory, and the kernel kills one of them.
  */

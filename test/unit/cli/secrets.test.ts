@@ -1,6 +1,5 @@
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { checkout } from '#deploy/cli/checkout.ts';
-import { secretsOf } from '#deploy/cli/follow-logs.ts';
 import { withPassword } from '#deploy/cli/starrocks-login.ts';
 import { Project } from '../../e2e/project.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
@@ -11,6 +10,7 @@ project.compile(`cluster: analytics
 starrocks: { version: 4.1.8, password: true }
 master_host: 192.0.2.1
 hosts: [192.0.2.1, 192.0.2.2, 192.0.2.3]
+defaults: { fe_secrets: { authentication_ldap_simple_bind_root_pwd: LDAP_PASSWORD } }
 backup:
   location: s3://backups/analytics
   properties: { aws.s3.endpoint: 'https://s3.example.com' }
@@ -31,7 +31,8 @@ it('doctor takes a line break for no password, as a deploy does', async () => {
   expect(found).toContainEqual(expect.objectContaining({ level: 'fail', seen: 'STARROCKS_PASSWORD is not set' }));
 });
 
-it('a log that is followed hides the keys of the backups, as one that is read does', async () => {
-  vi.stubEnv('BACKUP_KEY', 'sesame-street');
-  expect(await secretsOf({ generated })).toContain('sesame-street');
+it('logs hide every secret that the environment has, also those that they do not need', async () => {
+  project.env = { STARROCKS_PASSWORD: 'of root', BACKUP_KEY: 'sesame-street', LDAP_PASSWORD: 'a directory\n' };
+  const { secrets } = await project.prepare('logs');
+  expect(secrets).toEqual(expect.arrayContaining(['of root', 'sesame-street', 'a directory']));
 });

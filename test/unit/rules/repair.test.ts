@@ -56,6 +56,18 @@ describe('restart', () => {
     expect(story(desired, world, wanted)).toEqual([['E_GATE']]);
   });
 
+  it.each(['restart', 'reboot'] as const)('%s names the outage where the third follower never joined', intent => {
+    const never = { alive: false, join: false, last_heartbeat: null };
+    const world = withFrontends(
+      stopped(deployed(desired), '10.0.0.3', 'starrocks-fe'),
+      host => host === '10.0.0.3',
+      never,
+    );
+    const service = intent === 'restart' ? 'starrocks-fe' : null;
+    const wanted = request(intent, { hosts: new Set(['10.0.0.2']), service });
+    expect(story(desired, world, wanted).at(-1)).toEqual(['E_OUTAGE']);
+  });
+
   it('refuses the only FE without allow_outage', () => {
     const one = cluster([{}], { default_replication_num: 1 });
     expect(story(one, deployed(one), request('restart', { service: 'starrocks-fe' }))).toEqual([['E_OUTAGE']]);
@@ -151,6 +163,11 @@ describe('drop', () => {
       'E_QUORUM',
       world => withFrontends(dead(world), host => host !== '10.0.0.1', { alive: false }),
     ],
+    [
+      'an FE while only half of all followers are up, as a deploy does',
+      'E_QUORUM',
+      world => withFrontends(dead(world), host => host === '10.0.0.3', { alive: false }),
+    ],
     ['a BE that holds tablets', 'E_TABLETS', world => withBackends(dead(world), '10.0.0.4', { tablet_num: 3 })],
     [
       'a BE without which too few are alive',
@@ -190,6 +207,8 @@ describe('stop', () => {
     const single = cluster(three, { default_replication_num: 1 });
     const wanted = request('stop', { hosts: new Set(['10.0.0.2']), service: 'starrocks-be' });
     expect(story(single, deployed(single), wanted)).toEqual([['E_OUTAGE']]);
+    const drained = withBackends(deployed(single), '10.0.0.2', { system_decommissioned: true, tablet_num: 0 });
+    expect(story(single, drained, wanted)).toEqual([['stop starrocks-be on 10.0.0.2']]);
   });
 });
 

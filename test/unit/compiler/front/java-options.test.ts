@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { javaOf, objections } from '#compiler/releases/java.ts';
 import options from '#compiler/releases/jvm-options.json' with { type: 'json' };
 import { SERIES } from '#compiler/releases/release-table.ts';
-import { diagnose, saidOf, three } from './diagnose.ts';
+import { diagnose, saidOf, three, withDefaults } from './diagnose.ts';
+import { read } from './reading.ts';
 
 const said = (release: string, defaults: string): string[] => saidOf(defaults, release);
 
@@ -35,6 +36,11 @@ describe('JVM options that the release does not know', () => {
     expect(said('4.1.8', `be_java_options: -Xmx2g ${CMS}`)).toEqual([
       expect.stringMatching(/W_JAVA_OPTION Java 17.* ignores `.*`\. \| Write `be_java_options: -Xmx2g`\.$/),
     ]);
+  });
+
+  it('are refused for an FE that shares its line with the BEs by an alias', () => {
+    const { diagnostics } = read(withDefaults(`fe_java_options: &jvm ${CMS}, be_java_options: *jvm`, '4.1.8'));
+    expect(diagnostics.map(({ code }) => code)).toContain('E_VALUE');
   });
 
   it('are refused in the variables that every JVM reads, where no shell reads the rest', () => {

@@ -78,6 +78,12 @@ describe('object storage in fe.conf', () => {
   });
 });
 
+it.each(['shared_data', 'backup'])('a switch of the bucket of `%s` is true or false', key => {
+  expect(said('', bucket('aws.s3.enable_path_style_access: maybe').replace('shared_data', key))).toEqual([
+    expect.stringContaining('| Write `true` or `false`.'),
+  ]);
+});
+
 it.each([
   ['aws.s3.use_instance_profile: false', 1],
   ['aws.s3.use_instance_profile: No, aws.s3.use_aws_sdk_default_behavior: "false"', 1],

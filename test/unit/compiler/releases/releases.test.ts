@@ -39,6 +39,8 @@ it.each([
   ['3.3.18-0fee310', '3.3.18'],
   ['4.1.0-70d1c24', '4.1.0'],
   ['4.2.0-rc01', '4.2.0-rc01'],
+  ['4.2.0-rc01-70d1c24', '4.2.0-rc01'],
+  ['3.3.18-UNKNOWN', '3.3.18'],
 ])('the version %s of a row is release %s', (version, release) => {
   expect(releaseOf(version)).toBe(release);
 });

@@ -5,9 +5,8 @@ import { runAttached, stopAttached } from '../machine/attached.ts';
 import followScript from '../machine/follow.sh';
 import { inventoryMachines } from '../machine/inventory-machines.ts';
 import { problemText } from '../report/problem-text.ts';
-import { confSecrets } from '../repository/conf-secrets.ts';
 import { readDesired } from '../repository/desired.ts';
-import { secretVariables } from '../repository/service-secrets.ts';
+import { maskedValues } from '../repository/masked-values.ts';
 import { redactor } from '../safe-text/redact.ts';
 import { visible, visibleLine } from '../safe-text/visible.ts';
 import { quote } from '../ssh/quote.ts';
@@ -59,7 +58,9 @@ export async function followLogs(options: FollowOptions): Promise<number> {
   process.once('SIGINT', stop).once('SIGTERM', stop);
   // Its reader has seen enough (`| head`).
   process.stdout.once('close', stop);
-  const redacted = redactor(await secretsOf(options));
+  const redacted = redactor(
+    options.address === undefined ? maskedValues(await readDesired(options.generated), process.env) : [],
+  );
   const text = options.grep?.toLowerCase() ?? '';
   const keep = (line: string) => (line.toLowerCase().includes(text) ? redacted(line) : null);
   const labels = sources.map(({ machine, name }) => `${machine.access.address} ${name.replace(/^starrocks-/, '')}`);
@@ -178,18 +179,6 @@ const aborted = (signal: AbortSignal): Promise<void> =>
     if (signal.aborted) done();
     else signal.addEventListener('abort', () => setTimeout(done, 500), { once: true });
   });
-
-/** Returns the values that no line may show. */
-export async function secretsOf({
-  address,
-  generated,
-}: Pick<FollowOptions, 'address' | 'generated'>): Promise<string[]> {
-  if (address !== undefined) return [];
-  const desired = await readDesired(generated);
-  const { cluster } = desired;
-  const names = [cluster.password_env ?? [], ...Object.values(secretVariables(cluster))].flat();
-  return [...confSecrets(desired), ...names.map(name => process.env[name]?.trim() ?? '')];
-}
 
 const noSource = (all: readonly Source[]): DeployError =>
   new DeployError({

@@ -1,4 +1,5 @@
 import { bePortNames, defaultPort } from '#compiler/ports/names.ts';
+import { percentAlone, percentBesideFe } from '#compiler/rules/memory.ts';
 import type { BePorts, Instance, StorageFolder } from '#compiler/schema/written.ts';
 import type { RunningNode } from '../machine/machine-seen.ts';
 import type { Settings, StorageDisk } from '../starrocks/cluster-seen.ts';
@@ -26,7 +27,7 @@ export function beEntry(source: EntrySource, deployDir: string): Partial<HostEnt
   const further = jvm === null || jvm.options === '' ? {} : { be_java_options: jvm.options };
   if (all.length > 1) return { be: { count: all.length, instances: instances.map(everyPort) }, ...further };
   const { storage, mem_limit, cpuset, memory_nodes, ports, be_conf } = own;
-  const usual = machine.frontend === null ? '90%' : '70%';
+  const usual = `${machine.frontend === null ? percentAlone : percentBesideFe}%`;
   const isUsual = storage?.length === 1 && storage[0]?.path === `${deployDir}${STORAGE}`;
   const be = {
     ...(storage === undefined || isUsual ? {} : { storage }),

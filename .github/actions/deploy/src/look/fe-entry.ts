@@ -1,5 +1,6 @@
 import { isDerived, isFeDefault } from '#compiler/releases/fe-default.ts';
 import { refuseKey } from '#compiler/rules/conf.ts';
+import { heapAlone, heapBesideBe } from '#compiler/rules/memory.ts';
 import { isSecretKey } from '#compiler/rules/secret-conf.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
 import type { RunningNode } from '../machine/machine-seen.ts';
@@ -8,9 +9,6 @@ import { asWritten } from '../world/conf-values.ts';
 import { confLines } from './conf-lines.ts';
 import { confOf, type EntrySource, type HostEntry, onMachine } from './entry-source.ts';
 import { jvmOptions } from './jvm-options.ts';
-
-/** Heaps that the compiler gives an FE (compiler/rules/memory.ts). */
-const HEAP_MIB = { besideBe: 4096, alone: 8192 };
 
 export const DEPLOY_DIR = schema.definitions.deploy_dir.default;
 
@@ -26,7 +24,7 @@ export function feEntry(source: EntrySource): Partial<HostEntry> {
   const conf = confLines('fe_conf', ownSettings(source, node), who, source);
   const jvm = node === undefined ? null : jvmOptions(node, source.release);
   for (const left of jvm?.left_out ?? []) note(`JVM options of ${who} ${left}`);
-  const usual = machine.backends.length > 0 ? HEAP_MIB.besideBe : HEAP_MIB.alone;
+  const usual = (machine.backends.length > 0 ? heapBesideBe : heapAlone) / 2 ** 20;
   return {
     ...(machine.frontend.role === 'OBSERVER' ? { fe: 'observer' } : {}),
     ...(node === undefined ? {} : metadata(node, who, note)),

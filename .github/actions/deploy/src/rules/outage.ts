@@ -1,4 +1,4 @@
-import { majority, replicasAway } from '../world/gates.ts';
+import { electing, majority, replicasAway } from '../world/gates.ts';
 import { memoize } from '../world/memoize.ts';
 import {
   type BeNode,
@@ -21,15 +21,17 @@ import { later, problemAt, type Rule } from './rule.ts';
 export const outageOf = (v: View, node: FeNode | BeNode): string | null =>
   isFrontend(node) ? outageOfFrontend(v, node) : outageOfBackend(v, node);
 
-export const WHOLE_CLUSTER = 'the whole cluster: without this FE no majority of followers remains';
+/** Does the same for any follower that votes. */
+export function outageOfVoter(v: View): string | null {
+  const voters = electing(v).length;
+  return voters - 1 < majority(voters) ? 'the whole cluster: without this FE no majority of followers remains' : null;
+}
 
 export const dataOn = (nodes: readonly BeNode[], replicas: number): string =>
   `the data on ${nodes.map(node => node.key).join(', ')}: too few replicas of each tablet (${replicas})`;
 
-function outageOfFrontend(v: View, { service }: FeNode): string | null {
-  const followers = v.rows?.frontends.filter(row => row.role !== 'OBSERVER').length ?? 0;
-  return service.role === 'follower' && followers - 1 < majority(followers) ? WHOLE_CLUSTER : null;
-}
+const outageOfFrontend = (v: View, { service }: FeNode): string | null =>
+  service.role === 'follower' ? outageOfVoter(v) : null;
 
 function outageOfBackend(v: View, node: BeNode): string | null {
   if (computing(node)) {

@@ -1,6 +1,6 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
-import { allHold, electing, type Gate, majority, replicasAway } from '../world/gates.ts';
+import { allHold, electing, type Gate, replicasAway } from '../world/gates.ts';
 import { gracefully } from '../world/graceful-exit.ts';
 import type { Reached } from '../world/situation.ts';
 import {
@@ -20,7 +20,7 @@ import {
   type View,
 } from '../world/situation.ts';
 import type { Next, Step } from '../world/step.ts';
-import { dataOn, OUTAGE_HINT, WHOLE_CLUSTER } from './outage.ts';
+import { dataOn, OUTAGE_HINT, outageOfVoter } from './outage.ts';
 import { startStep } from './repair.ts';
 import { blocked, blockedBy, machineStep, notYet, refusal, stop, wave } from './rule.ts';
 import { needsJoin } from './start-nodes.ts';
@@ -226,14 +226,12 @@ const storing = (backends: readonly BeNode[]): BeNode[] => backends.filter(node 
 
 /** Names the outages that rebooting these nodes' machine causes in any order. Nodes that are down already do not count. */
 function outagesOf(v: View, frontend: FeNode | undefined, backends: readonly BeNode[]): string[] {
-  const voters = electing(v);
-  const votes = voters.some(row => row === frontend?.row) && frontend !== undefined && !down(frontend);
+  const votes = electing(v).some(row => row === frontend?.row) && frontend !== undefined && !down(frontend);
   const lost = storing(backends).filter(node => !down(node));
   const replicas = v.desired.default_replication_num;
-  return [
-    ...(votes && voters.length - 1 < majority(voters.length) ? [WHOLE_CLUSTER] : []),
-    ...(lost.length > replicasAway(replicas) ? [dataOn(lost, replicas)] : []),
-  ];
+  return [votes ? outageOfVoter(v) : null, lost.length > replicasAway(replicas) ? dataOn(lost, replicas) : null].filter(
+    outage => outage !== null,
+  );
 }
 
 /** The gates of a restart, for all nodes of the machine at the same time. */

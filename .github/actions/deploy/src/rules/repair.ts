@@ -1,6 +1,6 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
-import { electing, type Gate, holds, majority, replicasAway } from '../world/gates.ts';
+import { electing, type Gate, holds, neededForDrop } from '../world/gates.ts';
 import { machineOf, renamed } from '../world/renamed.ts';
 import { placeOf } from '../world/row.ts';
 import type { BeNode, FeNode, Node, View } from '../world/situation.ts';
@@ -9,6 +9,7 @@ import type { Statement } from '../world/sql-operations.ts';
 import type { Next, Step } from '../world/step.ts';
 import type { BackendRow, FrontendRow } from '../world/world.ts';
 import { stopIfSpared } from './leave.ts';
+import { outageOf } from './outage.ts';
 import {
   addBackend,
   asBefore,
@@ -94,7 +95,7 @@ function stopBackend(v: View, backends: readonly BeNode[]): Next | null {
   const [first] = backends;
   if (first === undefined) return null;
   const gate: Gate = { kind: 'replicas-without', nodes: [first.key] };
-  if (replicasAway(v.desired.default_replication_num) === 0 && !down(first) && !computing(first)) {
+  if (!down(first) && !computing(first) && outageOf(v, first) !== null) {
     return blocked(
       first,
       'E_OUTAGE',
@@ -197,12 +198,13 @@ function mayDropFrontend(v: View, row: FrontendRow): Problem[] {
   if (row.role === 'OBSERVER') return [];
   const others = electing(v).filter(one => one !== row);
   const up = others.filter(one => one.alive && one.join).length;
-  if (up >= majority(others.length)) return [];
+  const needed = neededForDrop(v);
+  if (up >= needed) return [];
   return [
     refusal(
       'E_QUORUM',
       row.host,
-      `Without ${at}, ${up} of ${others.length} followers are up, but a majority needs ${majority(others.length)}.`,
+      `Without ${at}, ${up} of ${others.length} followers are up, but a majority needs ${needed}.`,
       'Start the other followers first.',
     ),
   ];

@@ -6,9 +6,9 @@ import { DeployError } from '../error.ts';
 import type { Env } from '../github/client.ts';
 import { listedIn } from '../listed-in.ts';
 import type { RunReport } from '../report/run-report.ts';
-import { confSecrets } from '../repository/conf-secrets.ts';
 import { type Desired, readDesired } from '../repository/desired.ts';
 import { checkFreshness } from '../repository/freshness.ts';
+import { maskedValues } from '../repository/masked-values.ts';
 import { headOfMain, provenance } from '../repository/provenance.ts';
 import { secretValue } from '../repository/secret-value.ts';
 import { serviceSecrets } from '../repository/service-secrets.ts';
@@ -112,8 +112,7 @@ export async function prepare(
     secrets: [
       ...keys.flatMap(key => key.secrets),
       ...[input.password, password, input.token].flatMap(one => (one ? [one] : [])),
-      ...Object.values(service_secrets),
-      ...confSecrets(desired),
+      ...maskedValues(desired, env),
     ],
     counters: () => {
       const { operations, ...totals } = counters;

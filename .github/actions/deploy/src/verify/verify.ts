@@ -1,4 +1,5 @@
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
+import { releaseOf } from '#compiler/releases/order.ts';
 import { SET_CLOCK, wrongClock } from '../conditions/clock.ts';
 import { fixText } from '../conditions/fix.ts';
 import { computes, declaredPlace, identityOf, servicesOf, shownPorts } from '../world/place.ts';
@@ -195,11 +196,8 @@ function identities(desired: ClusterJson, after: World, rows: ClusterRows): Devi
   );
 }
 
-/** Returns `3.3.15` for `3.3.15-b2be47a`. */
-const release = (version: string): string => version.replace(/-[^-]*$/, '');
-
 function wrongVersion(node: string, desired: ClusterJson, version: string | null): Deviation[] {
-  if (version === null || release(version) === desired.version) return [];
+  if (version === null || releaseOf(version) === desired.version) return [];
   const hint = 'Deploy again. If the image has a tag or digest of its own, write its version into cluster.yaml.';
   return [finding('wrong-version', node, desired.version, version, hint)];
 }

@@ -195,6 +195,9 @@ function othersHealthy(v: View, { nodes: keys }: Nodes): string | null {
   return sick === undefined ? null : `${sick.key} is not healthy`;
 }
 
+/** An FE counts as a voter until its row is gone, so a majority that includes it must write the drop to the journal. */
+export const neededForDrop = (v: View): number => majority(electing(v).length);
+
 function frontendGone(v: View, { node: key }: OneNode): string | null {
   const node = members(v).find(candidate => candidate.key === key);
   if (node?.row == null || v.rows === null) return `${key} is not registered, or no leader answers`;
@@ -202,11 +205,9 @@ function frontendGone(v: View, { node: key }: OneNode): string | null {
   const still = node.machine === null ? !node.row.alive : down(node);
   if (!still) return `${key} runs, or its state is unknown`;
   if (node.row.role === 'OBSERVER') return null;
-  const voters = electing(v);
-  const others = voters.filter(row => row !== node.row);
+  const others = electing(v).filter(row => row !== node.row);
   const left = others.filter(row => isUp(v, row)).length;
-  // The FE counts as a voter until its row is gone, so a majority that includes it must write the drop to the journal.
-  const needed = majority(voters.length);
+  const needed = neededForDrop(v);
   return left >= needed
     ? null
     : `${left} of the other ${others.length} followers are up, but a majority needs ${needed}`;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { confSecrets } from '#deploy/repository/conf-secrets.ts';
+import { maskedValues } from '#deploy/repository/masked-values.ts';
+import { cluster } from '../plan/worlds.ts';
 
 it('are found in the conf files, and ordinary words are left readable', () => {
   const conf = `http_port = 8030
@@ -17,5 +17,5 @@ JAVA_OPTS = "-Xmx8g -Djavax.net.ssl.trustStorePassword=Trust-me-1"
       ]),
     ],
   ]);
-  expect(confSecrets({ cluster: {} as ClusterJson, files })).toEqual(['abcd/EFGH+1234=', 'Trust-me-1']);
+  expect(maskedValues({ cluster: cluster([{}]), files }, {})).toEqual(['abcd/EFGH+1234=', 'Trust-me-1']);
 });

@@ -1,12 +1,22 @@
 import { isSecretKey, secretProperties } from '#compiler/rules/secret-conf.ts';
+import type { Env } from '../github/client.ts';
 import { confValues } from '../world/conf-values.ts';
 import type { Desired } from './desired.ts';
+import { secretValue } from './secret-value.ts';
+import { secretVariables } from './service-secrets.ts';
 
 /** Masking a short value or an ordinary word, such as Java's `changeit`, would make reports and logs unreadable. */
 const CAN_BE_MASKED = /^(?=.*[^a-z]).{8,}$/;
 
-/** Secrets in the compiled conf files, to mask them in reports and logs. */
-export function confSecrets({ files }: Desired): string[] {
+/** Returns what no report or log may show: the secrets that cluster.yaml names, as far as `env` has them, and those in conf files. */
+export function maskedValues(desired: Desired, env: Env): string[] {
+  const { cluster } = desired;
+  const names = new Set([cluster.password_env ?? [], ...Object.values(secretVariables(cluster))].flat());
+  const values = [...names].map(name => secretValue(env[name])).filter(value => value !== '');
+  return [...values, ...confSecrets(desired)];
+}
+
+function confSecrets({ files }: Desired): string[] {
   const values = [...files.values()].flatMap(host =>
     [...host].flatMap(([path, bytes]) => (path.endsWith('.conf') ? secretsIn(bytes.toString('utf8')) : [])),
   );
