@@ -3,10 +3,18 @@ import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
 import { importStarRocks, QUICK } from '../lab/starrocks-images.ts';
 import { type S3Server, startS3 } from '../sandbox/s3.ts';
-import { Cluster } from './cluster.ts';
-import { comesBack } from './comes-back.ts';
+import { Cluster, problemsOf } from './cluster.ts';
 
 const version = process.env['LAB_VERSION'] ?? '4.1.8';
+
+/** What a person would miss. */
+async function treasures(cluster: Cluster): Promise<object> {
+  const ask = (sql: string) => cluster.sql(cluster.host(0), sql);
+  return {
+    rows: await ask('SELECT COUNT(DISTINCT id) AS found FROM sales.orders WHERE id <= 99'),
+    grants: await ask("SHOW GRANTS FOR 'ann'@'%'"),
+  };
+}
 
 describeInLab('backups on real machines', () => {
   let lab: Lab;
@@ -44,7 +52,17 @@ describeInLab('backups on real machines', () => {
       'GRANT SELECT ON ALL TABLES IN DATABASE sales TO USER ann',
     ])
       await cluster.sql(cluster.host(0), statement);
-    const seconds = await comesBack(cluster);
+    const before = await treasures(cluster);
+    const made = await cluster.run('backup');
+    expect([made.outcome, problemsOf(made)]).toEqual(['changed', []]);
+    await cluster.wipe();
+    await cluster.deploy();
+    const begun = performance.now();
+    const restored = await cluster.project.restore('all');
+    const seconds = (performance.now() - begun) / 1000;
+    expect([restored.outcome, problemsOf(restored)]).toEqual(['changed', []]);
+    expect(await treasures(cluster)).toEqual(before);
+    expect(restored.dangers.join()).toContain("These users cannot log in before they get new passwords: 'ann'@'%'.");
     console.info(`The restore took ${seconds.toFixed(0)} s.`);
     expect(seconds).toBeLessThan(300);
   });

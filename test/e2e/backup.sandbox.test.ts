@@ -8,7 +8,6 @@ import { type S3Server, startS3 } from '../sandbox/s3.ts';
 import { ArgvWatch } from './argv-watch.ts';
 import { problemsOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
-import { comesBack } from './comes-back.ts';
 import { dialogue } from './dialogue.ts';
 import { killedAt } from './killed-runner.ts';
 import { formsOf } from './secret-forms.ts';
@@ -170,10 +169,6 @@ it('shows the keys in no output, no argument of a process and no log of StarRock
   expect(logs).toContain('CREATE REPOSITORY');
   expect(forms.filter(form => said.includes(form) || logs.includes(form))).toEqual([]);
   expect(await watch.end()).toMatchObject({ hits: [] });
-});
-
-it('brings everything back onto new machines', async () => {
-  await comesBack(cluster);
 });
 
 it('notices rows that the bucket has lost, although StarRocks calls the restore finished', async () => {

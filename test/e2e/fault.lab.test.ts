@@ -6,10 +6,20 @@ import { setAhead } from '../lab/hardship.ts';
 import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { silentWay, slowWay } from '../lab/way.ts';
-import { becomes, Cluster, closes, codesOf, column, laterOf, outcomesOf, QUERY_PORT, titlesOf } from './cluster.ts';
+import {
+  becomes,
+  Cluster,
+  closes,
+  codesOf,
+  column,
+  EDIT_LOG_PORT,
+  laterOf,
+  outcomesOf,
+  QUERY_PORT,
+  titlesOf,
+} from './cluster.ts';
 import type { ClusterOptions, Named } from './cluster-yaml.ts';
 import { killedAt } from './killed-runner.ts';
-import { losesNodes } from './life.ts';
 
 const version = process.env['LAB_VERSION'] ?? '3.5.6';
 const there = '/opt/starrocks-ha';
@@ -133,7 +143,43 @@ describeInLab('a cluster of several machines', () => {
         faulty.declare(wantsBe('30'));
       });
 
-      losesNodes(() => faulty);
+      it('has an FE that lost its metadata back under the same cluster id', async () => {
+        const lost = faulty.host(0);
+        const [id] = await faulty.clusterIds();
+        const meta = `${lost.deployDir}/data/fe/meta`;
+        await lost.run(`docker stop starrocks-fe && mv ${meta} ${lost.deployDir}.lost && mkdir ${meta}`);
+        await faulty.elects(lost);
+        const report = await faulty.deploy();
+        expect(titlesOf(report)).toContain(`join starrocks-fe on ${lost.address}`);
+        expect([await faulty.clusterIds(), new Set(column(report.frontends, 'ClusterId'))]).toEqual([
+          [id],
+          new Set([id]),
+        ]);
+      });
+
+      it('has an FE back that somebody dropped and added again, with what it knew by its old name aside', async () => {
+        const leader = await faulty.leader();
+        const other = faulty.hosts.find(host => host !== leader);
+        for (const verb of ['DROP', 'ADD']) {
+          await faulty.sql(leader, `ALTER SYSTEM ${verb} FOLLOWER "${other?.address}:${EDIT_LOG_PORT}"`);
+        }
+        const report = await faulty.deploy();
+        expect(titlesOf(report)).toEqual([
+          `move the metadata on ${other?.address} aside`,
+          `join starrocks-fe on ${other?.address}`,
+        ]);
+        expect(column(report.frontends, 'Join')).toEqual(['true', 'true', 'true']);
+        expect(await faulty.clusterIds()).toHaveLength(1);
+      });
+
+      it('is started together after a full stop: all FEs first, then BEs', async () => {
+        await Promise.all(faulty.hosts.map(host => host.run('docker stop starrocks-fe starrocks-be')));
+        const starts = titlesOf(await faulty.deploy()).filter(title => title.startsWith('start '));
+        const all = (service: string) => faulty.hosts.map(host => `start ${service} on ${host.address}`);
+        expect(starts.slice(0, faulty.hosts.length).sort()).toEqual(all('starrocks-fe'));
+        expect(starts.slice(faulty.hosts.length).sort()).toEqual(all('starrocks-be'));
+        expect(await faulty.clusterIds()).toHaveLength(1);
+      });
 
       it('is not given a BE whose storage is gone', async () => {
         const storage = `${there}/data/be/storage`;

@@ -4,10 +4,12 @@ import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, type LabHost, type LabOptions, startLab } from '../lab/lab.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { uutils, withoutUutils } from '../unit/machine/uutils.ts';
-import { Cluster } from './cluster.ts';
-import { firstDeploy, firstPassword } from './first.ts';
+import { Cluster, codesOf } from './cluster.ts';
+import { expectWhole, startByHand } from './first.ts';
+import { killedAt } from './killed-runner.ts';
 
 const version = process.env['LAB_VERSION'] ?? '3.3.18';
+const PASSWORD = 'a long "secret" \\ of root';
 
 describeInLab('the first cluster on real machines', () => {
   let lab: Lab;
@@ -36,7 +38,29 @@ describeInLab('the first cluster on real machines', () => {
       cluster.remove();
     });
 
-    firstDeploy(() => cluster);
+    it('is finished though its runner is killed while it uploads, founds, and lets an FE join and adds BEs', async () => {
+      const { project, hosts } = cluster;
+      cluster.declare();
+      const anyone = () => true;
+      const report = await cluster.observed(anyone, async () => {
+        for (const line of [/prepare /, /found the cluster/, /join starrocks-fe/]) {
+          await killedAt(project, line);
+        }
+        return cluster.deploy();
+      });
+      expectWhole(report, hosts.length);
+      expect((await cluster.run('deploy')).outcome).toBe('unchanged');
+    });
+
+    it('is done by hand, the founding machine last, and a deploy finds it as declared', async () => {
+      const { hosts } = cluster;
+      cluster.declare();
+      for (const host of hosts.toReversed()) await startByHand(cluster, host);
+      await cluster.settles();
+      const report = await cluster.deploy();
+      expectWhole(report, hosts.length);
+      expect(report.steps.filter(step => step.title.startsWith('restart'))).toEqual([]);
+    });
   });
 
   describe('behind a bastion', () => {
@@ -50,7 +74,25 @@ describeInLab('the first cluster on real machines', () => {
       await lab?.stop();
     });
 
-    firstPassword(() => cluster);
+    it('sets the password of root though its runner is killed right then, and starts two BEs on one machine', async () => {
+      const { project, hosts } = cluster;
+      const [first, second] = hosts;
+      project.env = { STARROCKS_PASSWORD: PASSWORD };
+      cluster.declare({ password: true, host: host => (host === first ? { be: { count: 2 } } : {}) });
+      await killedAt(project, /set root's password/);
+      const report = await cluster.deploy();
+      expectWhole(report, 2, 3);
+      expect(report.backends.map(row => `${row['IP']}:${row['HeartbeatPort']}`).sort()).toEqual([
+        `${first?.address}:9050`,
+        `${first?.address}:9051`,
+        `${second?.address}:9050`,
+      ]);
+      expect(JSON.stringify(report)).not.toContain('a long');
+      project.env = { STARROCKS_PASSWORD: 'another' };
+      expect(codesOf(await cluster.run('plan'))).toEqual(['E_PASSWORD_WRONG']);
+      project.env = {};
+      await expect(cluster.run('plan')).rejects.toMatchObject({ problem: { code: 'E_PASSWORD_MISSING' } });
+    });
 
     it('is not told the password', async () => {
       const found = await Promise.all(

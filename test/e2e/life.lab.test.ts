@@ -1,15 +1,36 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ask } from '../faults/ask.ts';
 import { observed } from '../faults/lab-sample.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, type LabHost, startLab, users } from '../lab/lab.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
-import { Cluster, outcomesOf, problemsOf } from './cluster.ts';
+import {
+  becomes,
+  Cluster,
+  codesOf,
+  column,
+  EDIT_LOG_PORT,
+  laterOf,
+  noticedBy,
+  opens,
+  outcomesOf,
+  problemsOf,
+  titlesOf,
+} from './cluster.ts';
+import type { ClusterOptions } from './cluster-yaml.ts';
+import { identities } from './identities.ts';
 import { killedAt } from './killed-runner.ts';
-import { begins, goesOn, losesPower } from './life.ts';
 import { traced } from './trace.ts';
 
 const version = process.env['LAB_VERSION'] ?? '4.2.0';
+
+/** The second machine's BE has this conf until the leader is restarted. */
+const changedBe: ClusterOptions = {
+  host: (_host, index) => (index === 1 ? { be_conf: { load_process_max_memory_limit_percent: '20' } } : {}),
+};
+const aliveOf = (count: number): string[] => Array.from({ length: count }, () => 'true');
 
 describeInLab('a cluster on real machines', () => {
   let lab: Lab;
@@ -26,19 +47,89 @@ describeInLab('a cluster on real machines', () => {
     await lab?.stop();
   });
 
-  begins(() => cluster);
-  // The runner is killed in the middle of the rollout, twice.
-  goesOn(
-    () => cluster,
-    () => {
-      const anyone = () => true;
-      return cluster.observed(anyone, async () => {
-        await killedAt(cluster.project, /restart starrocks-be on/);
-        await killedAt(cluster.project, /restart starrocks-fe on/);
-        return cluster.deploy();
-      });
-    },
-  );
+  const three = () => cluster.hosts.slice(0, 3);
+
+  it('is brought up from nothing: every node is registered and alive', async () => {
+    cluster.declare({ hosts: three() });
+    const { outcome, frontends, backends } = await cluster.deploy();
+    expect(outcome).toBe('changed');
+    expect([column(frontends, 'Join'), column(frontends, 'Alive')]).toEqual([aliveOf(3), aliveOf(3)]);
+    expect(column(backends, 'Alive')).toEqual(aliveOf(3));
+    expect(frontends.find(row => row['Role'] === 'LEADER')?.['IP']).toBe(cluster.host(0).address);
+    expect(new Set(column(frontends, 'ClusterId')).size).toBe(1);
+  });
+
+  it('is left alone by a second run, which costs one connection and one command per machine', async () => {
+    const before = [await cluster.containers(), await cluster.files()];
+    const report = await cluster.run('deploy');
+    expect([report.outcome, report.steps]).toEqual(['unchanged', []]);
+    expect(report.counters).toMatchObject({ connections: 3, exchanges: 3 });
+    expect([await cluster.containers(), await cluster.files()]).toEqual(before);
+  });
+
+  it('is shown by a dry run what a changed BE and a fourth machine need, and nothing changes', async () => {
+    const [founder, changed, , fourth] = cluster.hosts.map(host => host.address);
+    const machines = async () => [await cluster.containers(), await cluster.files(), await identities(founder ?? '')];
+    const before = await machines();
+    cluster.declare(changedBe);
+    const report = await cluster.run('deploy', { dryRun: true });
+    expect([report.outcome, titlesOf(report)]).toEqual([
+      'differs',
+      [
+        `prepare ${changed}`,
+        `prepare ${fourth}`,
+        `join starrocks-fe on ${fourth}`,
+        `add starrocks-be on ${fourth}`,
+        `restart starrocks-be on ${changed}`,
+        ...three().map(host => `save the list of FEs on ${host.address}`),
+      ],
+    ]);
+    expect((await cluster.run('plan')).plan_digest).toBe(report.plan_digest);
+    expect(await machines()).toEqual(before);
+  });
+
+  it('gets that BE restarted and nobody else, and clients notice nothing', async () => {
+    cluster.declare({ ...changedBe, hosts: three() });
+    const before = await cluster.containers();
+    const report = await cluster.deploy();
+    expect(outcomesOf(report)).toEqual(['unchanged', 'applied', 'unchanged']);
+    expect(report.counters).toMatchObject({ connections: 3, lock: 2, stage: 1, activate: 1, record: 1 });
+    expect(await cluster.touchedSince(before)).toEqual([`${cluster.host(1).address} starrocks-be`]);
+    expect(noticedBy(report)).toEqual([{}, 0, 0]);
+  });
+
+  it('takes in a fourth machine by one address, restarting nobody, though the runner is killed while its FE joins', async () => {
+    const fourth = cluster.host(3);
+    const before = await cluster.containers();
+    cluster.declare(changedBe);
+    const isNew = (node: string) => node.startsWith(`${fourth.address} `);
+    const { frontends, backends } = await cluster.observed(isNew, async () => {
+      await killedAt(cluster.project, /join starrocks-fe on/, () => opens(fourth, EDIT_LOG_PORT));
+      return cluster.deploy();
+    });
+    expect([column(frontends, 'Alive'), column(backends, 'Alive')]).toEqual([aliveOf(4), aliveOf(4)]);
+    expect((await cluster.touchedSince(before)).every(isNew)).toBe(true);
+  });
+
+  it('gets its leader restarted last, which is not the founding FE any more, though two runners are killed', async () => {
+    const founder = cluster.host(0);
+    await founder.run('docker stop starrocks-fe');
+    await cluster.elects(founder);
+    await founder.run('docker start starrocks-fe');
+    await cluster.settles();
+    const leader = await cluster.leader();
+    cluster.declare({ defaults: { fe_conf: { qe_max_connection: '4000' } } });
+    const anyone = () => true;
+    const report = await cluster.observed(anyone, async () => {
+      await killedAt(cluster.project, /restart starrocks-be on/);
+      await killedAt(cluster.project, /restart starrocks-fe on/);
+      return cluster.deploy();
+    });
+    const restarts = titlesOf(report).filter(title => title.startsWith('restart starrocks-fe'));
+    expect(restarts.at(-1)).toBe(`restart starrocks-fe on ${leader.address}`);
+    // Without a leader, the other FEs still answer queries.
+    expect(noticedBy(report)).toEqual([{}, 0, expect.any(Number)]);
+  });
 
   it('goes on with queries that run on an FE while that FE restarts, also on the leader', async () => {
     const leader = await cluster.leader();
@@ -64,7 +155,38 @@ describeInLab('a cluster on real machines', () => {
     expect(outcomesOf(await cluster.deploy())).toEqual(['unchanged', 'applied', 'unchanged', 'unchanged']);
   });
 
-  losesPower(() => cluster);
+  let declared = '';
+
+  it('tells of a machine that is still away after all lost power, and stops nobody meanwhile', async () => {
+    const late = cluster.host(3);
+    const others = cluster.hosts.filter(host => host !== late);
+    await Promise.all(cluster.hosts.map(host => host.kill()));
+    await Promise.all(others.map(host => host.boot()));
+    const alive = async () => {
+      const { frontends, backends } = await cluster.run('status');
+      return [...frontends, ...backends].filter(row => row['Alive'] === 'true').length;
+    };
+    await becomes(alive, 2 * others.length);
+    const before = await cluster.containers(others);
+    declared = readFileSync(join(cluster.project.folder, 'cluster.yaml'), 'utf8');
+    cluster.declare({ defaults: { be_conf: { load_process_max_memory_limit_percent: '30' } } });
+    const report = await cluster.run('deploy');
+    expect([report.outcome, codesOf(report)]).toEqual([
+      'failed',
+      [expect.stringMatching(/^E_(UNREACHABLE|SSH_TIMEOUT)$/)],
+    ]);
+    expect([...new Set(laterOf(report))]).toEqual(others.map(({ address }) => `E_GATE ${address}`));
+    expect(report.problems[0]?.host).toBe(late.address);
+    expect(report.hosts.at(-1)).toMatchObject({ address: late.address, outcome: 'failed' });
+    expect(await cluster.containers(others)).toEqual(before);
+  });
+
+  it('comes back by itself, and needs no step', async () => {
+    await cluster.host(3).boot();
+    cluster.project.compile(declared);
+    await cluster.settles();
+    expect((await cluster.run('plan')).steps).toEqual([]);
+  });
 
   it('is rebooted machine by machine, and clients find an FE that answers all the time', async () => {
     const boots = async () => {

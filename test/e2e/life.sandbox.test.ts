@@ -7,7 +7,6 @@ import { becomes, Cluster, codesOf, column, laterOf, outcomesOf, problemsOf, tit
 import type { Named } from './cluster-yaml.ts';
 import { Exchanges } from './exchanges.ts';
 import { killedAt } from './killed-runner.ts';
-import { begins, goesOn, losesNodes } from './life.ts';
 
 /** One cluster through its life. Each test continues from the one before. */
 let sandbox: Sandbox;
@@ -56,9 +55,12 @@ const limited = (...indexes: readonly number[]) => ({
 const kafka = { more: { kafka_host: '10.9.9.9' } };
 
 describe('a cluster of some machines', () => {
-  begins(() => cluster);
-
-  it('needed few exchanges for that: a new machine twelve at most, a changed BE six', () => {
+  it('needs few exchanges: a new machine twelve at most, a changed BE six', async () => {
+    const hosts = cluster.hosts.slice(0, 3);
+    cluster.declare({ hosts });
+    await cluster.deploy();
+    cluster.declare({ hosts, host: limited(1).host });
+    await cluster.deploy();
     const asked = exchanges.at(host(1).address, 0);
     // Both start at the same time, so the second request may travel with the first.
     const activations = asked.flatMap(one => one.split(' + ')).filter(one => one.startsWith('activate'));
@@ -72,9 +74,11 @@ describe('a cluster of some machines', () => {
     ]);
   });
 
-  goesOn(() => cluster);
-
-  it('needed few exchanges for that as well', () => {
+  it('needs as few for a restart of every FE, once a fourth machine has come', async () => {
+    cluster.declare({ host: limited(1).host });
+    await cluster.deploy();
+    cluster.declare(slowLog(4000));
+    await cluster.deploy();
     const frontend = changing('activate starrocks-fe');
     const both = changing('activate starrocks-be', 'activate starrocks-fe');
     const asked = cluster.hosts.map(({ address }) => exchanges.at(address));
@@ -163,8 +167,6 @@ describe('a cluster of some machines', () => {
     expect(newIds).toEqual([rowOf(report)?.['BackendId']]);
     expect(await cluster.touchedSince(before)).toEqual([`${lost.address} starrocks-be`]);
   });
-
-  losesNodes(() => cluster);
 
   it('waits for a node that answers no more, or not yet, and finds nothing to do once it does', async () => {
     const leader = await cluster.leader();
