@@ -23,7 +23,7 @@ beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-update-test-'));
   const program = readFileSync(BUILT, 'utf8')
     .replaceAll(VERSION, NEXT)
-    .replaceAll('# Compiled from cluster.yaml', '# Made from cluster.yaml')
+    .replaceAll('Compiled from cluster.yaml', 'Made from cluster.yaml')
     .replaceAll("cron: '17 */6 * * *'", "cron: '18 */6 * * *'")
     .replaceAll('name: Deploy StarRocks', 'name: Deploy a StarRocks cluster');
   const packed = join(folder, 'package', BUILT);
