@@ -1,6 +1,6 @@
 /** Makes a cluster file from env files that somebody keeps by hand. */
 
-import { existsSync, mkdirSync, readdirSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { Command } from 'commander';
 import { plural, someNames } from '../diagnostics/counted.ts';
@@ -77,7 +77,6 @@ export function writeImported(
   const text = inCleanForm(found);
   if (out === '-') process.stdout.write(text);
   else {
-    mkdirSync(dirname(out), { recursive: true });
     writeWhole(out, text.replaceAll('./compiler/cluster.schema.json', schemaFor(out)));
     say(`${out} written: ${plural(machines, 'machine')}. Check it, then run \`npm run compile\`.`);
   }

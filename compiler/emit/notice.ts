@@ -1,2 +1,2 @@
-/** Stands at the top of compiled files. */
+/** Compiled files begin with this sentence. */
 export const NOTICE = 'Compiled from cluster.yaml: change that file and run `npm run compile`.';

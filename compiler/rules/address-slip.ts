@@ -39,7 +39,7 @@ export const withoutZeros = (text: string): string => text.replaceAll(/(?<!\d)0+
  */
 export function meantAddress(text: string): { slip: string; address: string } | undefined {
   if (text.length > longest) return undefined;
-  const slips: readonly (readonly [slip: string, mended: string])[] = [
+  const slips: readonly (readonly [slip: string, corrected: string])[] = [
     ['has zeros in front, with which programs read another address', withoutZeros(text)],
     ['has letters that look like digits', text.replaceAll(/[oO]/g, '0').replaceAll(/[lI|]/g, '1')],
     ['is followed by a comment that lacks its blank or its `#`', text.replace(/\s*(#|\/\/|\().*$/, '')],
@@ -51,6 +51,6 @@ export function meantAddress(text: string): { slip: string; address: string } | 
     ['contains a user name', text.replace(/^[\w.-]+@/, '')],
     ['is a URL', text.replace(/^\w+:\/\/([^/:@]+)(?::\d+)?(?:\/.*)?$/, '$1')],
   ];
-  const found = slips.find(([, mended]) => mended !== text && isIpv4(mended));
+  const found = slips.find(([, corrected]) => corrected !== text && isIpv4(corrected));
   return found === undefined ? undefined : { slip: found[0], address: found[1] };
 }

@@ -1,5 +1,6 @@
 import { enumerated } from '../diagnostics/counted.ts';
 import type { Finding } from '../diagnostics/finding.ts';
+import { uniqueBy } from '../diagnostics/unique.ts';
 import { beConf, feConf, optionsIn } from '../emit/conf.ts';
 import { homeOf } from '../emit/service-folders.ts';
 import { textAs } from '../forms/clean-value.ts';
@@ -29,8 +30,8 @@ interface Line extends Key {
 /** Refuses JVM options with which a node of the cluster's release does not start. */
 export function checkJavaOptions({ hosts, starrocks: { version } }: Draft): Finding[] {
   // Thousands of hosts have the line of `defaults`. By an alias, two keys may have the same one.
-  const lines = new Map(hosts.flatMap(linesOf).map(line => [`${line.name} ${line.written.at.start}`, line]));
-  return [...lines.values()].flatMap(line => {
+  const lines = uniqueBy(hosts.flatMap(linesOf), line => `${line.name} ${line.written.at.start}`);
+  return lines.flatMap(line => {
     const options = optionsIn(line.written.value);
     const unread = isReadByJvm(line.name) ? [] : options.filter(option => isMisread(option, line.kind));
     return unread.length > 0 ? [misread(unread, line, version?.value)] : checkLine(line, options, version?.value);

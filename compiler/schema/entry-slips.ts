@@ -15,20 +15,20 @@ import { roleFrom, written } from './right-form.ts';
  */
 export function mendEntries(root: Node): { root: Node; findings: Finding[] } {
   const findings: Finding[] = [];
-  return { root: mend(root, schema, findings), findings };
+  return { root: corrected(root, schema, findings), findings };
 }
 
-function mend(node: Node, reference: SchemaNode, findings: Finding[]): Node {
+function corrected(node: Node, reference: SchemaNode, findings: Finding[]): Node {
   const described = resolve(reference);
   if (node.kind === 'scalar') return node;
-  if (node.kind === 'list') return withItems(node, item => mend(item, described.items ?? {}, findings));
+  if (node.kind === 'list') return withItems(node, item => corrected(item, described.items ?? {}, findings));
   const spaced = withBlanks(node, findings);
   const list = typesOf(described).includes('array') ? listOf(spaced, resolve(described.items ?? {}), findings) : null;
-  if (list !== null) return mend(list, described, findings);
+  if (list !== null) return corrected(list, described, findings);
   const named = isConfReader(described['x-kind'])
     ? withoutEquals(withCommas(spaced, findings), findings)
     : withIdentity(spaced, described, findings);
-  return withValues(named, (value, name) => mend(value, schemaOfKey(described, name) ?? {}, findings));
+  return withValues(named, (value, name) => corrected(value, schemaOfKey(described, name) ?? {}, findings));
 }
 
 /** Between braces, YAML reads `fe:observer` as one key without a value. */
@@ -76,7 +76,7 @@ function withCommas(map: MapNode, findings: Finding[]): MapNode {
     : withValues({ ...map, entries: new Map(entries) }, (value, name) => joined.get(name) ?? value);
 }
 
-/** Who turns the line `key = x` of a conf file into `key: = x` gives StarRocks the value `= x`. */
+/** People copy `key = x` from a conf file as `key: = x`. StarRocks would then get the value `= x`. */
 const withoutEquals = (map: MapNode, findings: Finding[]): MapNode =>
   withValues(map, (value, name) => {
     const [, meant] = isUnquoted(value) ? (/^= *(\S.*)$/.exec(value.source) ?? []) : [];

@@ -26,7 +26,7 @@ export function withoutKey(cluster: ClusterJson, known: KnownHosts): SshPlace[] 
   return places.filter(({ host, port }) => keysOf(known, host, port).keys.length === 0);
 }
 
-/** Returns the same by their names. */
+/** Returns the names in known_hosts of the machines and bastions that have no key. */
 export const untrusted = (cluster: ClusterJson, known: KnownHosts): string[] => withoutKey(cluster, known).map(nameOf);
 
 /** Machines and bastions whose key cluster.yaml does not pin, each once. */

@@ -21,7 +21,7 @@ import { later, problemAt, type Rule } from './rule.ts';
 export const outageOf = (v: View, node: FeNode | BeNode): string | null =>
   isFrontend(node) ? outageOfFrontend(v, node) : outageOfBackend(v, node);
 
-/** Does the same for any follower that votes. */
+/** Names the outage while one voting follower is away; null if the others are a majority. */
 export function outageOfVoter(v: View): string | null {
   const voters = electing(v).length;
   return voters - 1 < majority(voters) ? 'the whole cluster: without this FE no majority of followers remains' : null;

@@ -1,5 +1,6 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../error.ts';
+import { choosesHost } from '../world/situation.ts';
 import type { RunOptions } from './run-state.ts';
 
 /** @param wanted addresses, or [] for all. @throws DeployError E_UNKNOWN_HOST */
@@ -14,7 +15,7 @@ export const requestedHosts = ({
   desired,
   request,
 }: Pick<RunOptions, 'desired' | 'request'>): readonly CompiledHost[] =>
-  desired.cluster.hosts.filter(({ address }) => request.hosts?.has(address) ?? true);
+  desired.cluster.hosts.filter(({ address }) => choosesHost(request, address));
 
 /**
  * Refuses a choice of hosts or of a service.
