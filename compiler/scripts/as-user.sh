@@ -17,9 +17,13 @@ own() { # own FOLDER
   chown -hR "$uid:$gid" "$1"
 }
 
+# Files of `fe_files` and `be_files` are mounted: read-only, or they are the machine's own. Neither may change. They can lie
+# on the file system of the container, so only this list tells them from files of the image.
+mounts() { awk '{ print $5 }' /proc/self/mountinfo; }
+
 # Java and Hadoop need a name for each user.
 passwd=${STARROCKS_ROOT:-}/etc/passwd
-if [[ -w $passwd ]] && ! grep -q "^[^:]*:[^:]*:$uid:" "$passwd"; then
+if [[ -w $passwd ]] && ! grep -qxF "$passwd" <(mounts) && ! grep -q "^[^:]*:[^:]*:$uid:" "$passwd"; then
   echo "starrocks-$uid:x:$uid:$gid::$ROOT:/bin/bash" >>"$passwd"
 fi
 [[ ! -e ${STARROCKS_ROOT:-}/etc/hosts ]] || chown "$uid:$gid" "${STARROCKS_ROOT:-}/etc/hosts"
@@ -28,12 +32,17 @@ fi
 mkdir -p "$state"
 chown "$uid:$gid" "$state"
 shopt -s nullglob
-for folder in "$state/udf" "$ROOT"/run/state-copy "$ROOT"/{fe,be}/{meta,plugins,log,conf,spill,storage,storage-*}/; do
+for folder in "$state/udf" "$ROOT"/run/state-copy "$ROOT"/{fe,be}/{meta,plugins,log,spill,storage,storage-*}/; do
   [[ ! -d $folder ]] || own "${folder%/}"
 done
-# Further files of the image may stay root's, but StarRocks makes new ones beside them.
+# The start script writes over conf files. Other files of the image may stay root's, but StarRocks makes new ones beside them.
+mounted=(-false)
+while read -r path; do
+  [[ $path != "$ROOT"/* ]] || mounted+=(-o -path "$path")
+done < <(mounts)
 for folder in "$ROOT"/{fe,be}/; do
-  [[ ! -d $folder ]] || find "$folder" -xdev -type d ! -uid "$uid" -exec chown "$uid:$gid" {} +
+  [[ ! -d $folder ]] || find "$folder" \( "${mounted[@]}" \) -prune -o \
+    \( -type d -o -path "${folder}conf/*" \) ! -uid "$uid" -exec chown -h "$uid:$gid" {} +
 done
 
 export HOME=$ROOT
