@@ -21,6 +21,7 @@ import {
   withBackends,
   withMachine,
   withRows,
+  withUnhealthy,
 } from '../plan/worlds.ts';
 
 /** Machines that do what the planner's model says operations do. */
@@ -384,6 +385,75 @@ describe('converge', () => {
       },
     ]);
     expect(records.length).toBe(5 * 3);
+  });
+
+  it('ends when two steps undo each other', async () => {
+    const desired = cluster([{ location: 'rack:1' }, { location: 'rack:2' }, {}]);
+    const fleet = new ModelFleet(desired, withBackends(deployed(desired), '10.0.0.1', { location: '' }));
+    fleet.before = (_, count) => {
+      fleet.world = withBackends(fleet.world, count % 2 === 0 ? '10.0.0.2' : '10.0.0.1', { location: '' });
+      return 'do';
+    };
+    expect((await go(desired, fleet)).problems).toMatchObject([{ code: 'E_NO_EFFECT', step: 'set location labels' }]);
+  });
+
+  describe('a change of the release under writes', () => {
+    const machines = (version: string, be_ready = 300) =>
+      cluster(
+        Array.from({ length: 7 }, () => ({})),
+        { version, timeouts: { ...three.timeouts, be_ready } },
+      );
+
+    /** After each start of a BE, one look after the other finds so many unhealthy tablets. */
+    function written(desired: ClusterJson, was: ClusterJson, unhealthy: (look: number) => number): ModelFleet {
+      const fleet = new ModelFleet(desired, meets(desired, deployed(was)));
+      const { observe } = fleet;
+      let looks: number | null = null;
+      fleet.before = operation => {
+        if (operation.kind === 'activate' && operation.service === 'starrocks-be') looks = 0;
+        return 'do';
+      };
+      fleet.observe = async () => {
+        const world = await observe();
+        return looks === null ? world : withUnhealthy(world, unhealthy(looks++));
+      };
+      return fleet;
+    }
+
+    it.each([
+      ['upgrade', '3.5.19', '3.5.20'],
+      ['downgrade', '3.5.20', '3.5.19'],
+    ])('comes to the last node of an %s, though balancing is switched after each', async (action, from, to) => {
+      const fleet = written(machines(to), machines(from), look => (look === 0 ? 4 : 0));
+      const { problems, records } = await go(machines(to), fleet);
+      expect(problems).toEqual([]);
+      expect(records.filter(({ step }) => step.action === action)).toHaveLength(14);
+    });
+
+    /** The tablets are whole for a moment, and lag again as soon as cloning is off. */
+    const lagging = (look: number): number => [4, 4, 0, 0][look % 4] ?? 0;
+
+    it('goes on when the tablets of a BE have fallen behind many times', async () => {
+      const [was, desired] = [three, cluster([{}, {}, {}], { version: '3.3.19' })];
+      const fleet = written(desired, was, look => (look < 28 ? lagging(look) : 0));
+      expect((await go(desired, fleet)).problems).toEqual([]);
+    });
+
+    it('ends at the limit of the wait if they never stop falling behind', async () => {
+      const fleet = written(machines('3.5.20', 1), machines('3.5.19'), lagging);
+      expect((await go(machines('3.5.20', 1), fleet)).problems).toMatchObject([
+        { code: 'E_NOT_READY', message: expect.stringContaining('4 tablets are unhealthy') },
+      ]);
+    });
+
+    it('ends if balancing stays on, whatever it is set to', async () => {
+      const fleet = written(machines('3.5.20'), machines('3.5.19'), () => 0);
+      const { run } = fleet;
+      fleet.run = async one => (one.kind === 'sql' && one.statement.kind === 'setSwitches' ? undefined : run(one));
+      expect((await go(machines('3.5.20'), fleet)).problems).toMatchObject([
+        { code: 'E_NO_EFFECT', step: 'switch tablet balancing and cloning off' },
+      ]);
+    });
   });
 
   it.each(['starrocks-fe', 'starrocks-be'])(

@@ -11,6 +11,7 @@ import { CrashLoops } from './crash-loops.ts';
 import { explained, waitedFor } from './explained.ts';
 import { GRACE_MS, Grace } from './grace.ts';
 import { LastSeen } from './last-seen.ts';
+import { followsTablets, Repeats } from './repeats.ts';
 import { Waits } from './waits.ts';
 import { runWave } from './wave.ts';
 
@@ -28,9 +29,6 @@ type Wave = Extract<Next, { kind: 'wave' }>;
 /** How often the cluster is asked while something is waited for. */
 const POLL_MS = 200;
 const DAYS_POLL_MS = 1000;
-
-/** If the same steps come back this often, something undoes them, or they have no effect although they succeed. */
-const MOST_TIMES = 5;
 
 /**
  * Observes, asks the planner for the next steps, runs them, and repeats this until the planner says done. Remembers only
@@ -62,8 +60,7 @@ class Rounds {
   readonly #waits = new Waits();
   readonly #loops = new CrashLoops();
   readonly #seen = new LastSeen();
-  /** How often each wave has begun. */
-  readonly #begun = new Map<string, number>();
+  readonly #repeats = new Repeats();
   /** Problems of steps that the cluster does not need. */
   readonly #late: Problem[] = [];
   #world: World;
@@ -87,7 +84,7 @@ class Rounds {
     const v = view({ desired: this.#desired, world: this.#world, request: this.#request, memory: this.#memory });
     const decision = next(v);
     if (decision.kind === 'wait') return this.#wait(decision, v);
-    this.#waits.end();
+    if (!followsTablets(decision)) this.#waits.end();
     if (!this.#fresh) {
       this.#policy.onProgress({ host: null, service: null, doing: null });
       await this.#look({ machines: this.#world.cluster.known ? [] : 'all', answers: 'all' });
@@ -126,13 +123,15 @@ class Rounds {
     const waiting = { service: decision.service, doing: `waiting until ${decision.reason}` };
     // A wait for the cluster as a whole names no machine.
     for (const host of decision.hosts.length > 0 ? decision.hosts : [null]) onProgress({ host, ...waiting });
+    this.#repeats.waited();
     await sleep(decision.days ? DAYS_POLL_MS : POLL_MS);
     await this.#look({ machines: this.#waits.machinesDue(this.#world, decision), answers: decision.hosts });
     this.#fresh = false;
     return null;
   }
 
-  async #wave({ title, steps, optional }: Wave, v: View): Promise<Convergence | null> {
+  async #wave(decision: Wave, v: View): Promise<Convergence | null> {
+    const { title, steps, optional } = decision;
     const { signal, awaits } = this.#policy;
     if (signal.aborted) return this.#notBegun(steps, cancelledBefore(title));
     const waited = await awaits?.(steps, v);
@@ -141,9 +140,8 @@ class Rounds {
       this.#fresh = false;
       return null;
     }
-    const again = (this.#begun.get(JSON.stringify(steps)) ?? 0) + 1;
-    this.#begun.set(JSON.stringify(steps), again);
-    if (again > MOST_TIMES) return this.#ended([withoutEffect(title)]);
+    const repeated = this.#repeats.begin(decision);
+    if (repeated !== null) return this.#ended([repeated]);
     const work = { steps, v, fleet: this.#fleet, memory: this.#memory, records: this.#records, policy: this.#policy };
     const problems = await runWave(work);
     this.#askedAgain = false;
@@ -178,11 +176,3 @@ class Rounds {
     return { world: this.#world, records: this.#records, waiting, problems: [...problems, ...this.#late] };
   }
 }
-
-const withoutEffect = (title: string): Problem => ({
-  code: 'E_NO_EFFECT',
-  host: null,
-  step: title,
-  message: `Tried ${MOST_TIMES} times without lasting effect: ${title}.`,
-  hint: 'Read the logs (`npm run repair -- logs`), and check whether somebody else changes this cluster at the same time. Then deploy again.',
-});

@@ -1,0 +1,44 @@
+import type { Problem } from '../error.ts';
+import type { Next } from '../world/step.ts';
+
+type Wave = Extract<Next, { kind: 'wave' }>;
+
+/** If the same steps come back this often, something undoes them, or they have no effect although they succeed. */
+const MOST_TIMES = 5;
+
+/**
+ * Whether the decision only switches the repair of tablets on or off. Under writes, tablets may fall behind again and again
+ * while a run waits for them. So these steps are a part of that wait, and its limit ends them.
+ */
+export const followsTablets = (decision: Next): boolean =>
+  decision.kind === 'wave' && decision.steps.every(({ action }) => action === 'hold');
+
+/** Finds a run that goes round in circles. A step may come back after each node, so only repeats without progress count. */
+export class Repeats {
+  readonly #begun = new Set<string>();
+  /** How often each wave has begun since the last one that was new. */
+  readonly #counts = new Map<string, { readonly wave: Wave; readonly times: number }>();
+
+  /** Counts a wave that is about to begin. Returns why it must not; null if it may. */
+  begin(wave: Wave): Problem | null {
+    const key = JSON.stringify(wave.steps);
+    if (!this.#begun.has(key)) this.#counts.clear();
+    this.#begun.add(key);
+    const times = (this.#counts.get(key)?.times ?? 0) + 1;
+    this.#counts.set(key, { wave, times });
+    return times > MOST_TIMES ? withoutEffect(wave.title) : null;
+  }
+
+  /** The run has gone on to wait, so the switches are as it has set them. */
+  waited(): void {
+    for (const [key, { wave }] of this.#counts) if (followsTablets(wave)) this.#counts.delete(key);
+  }
+}
+
+const withoutEffect = (title: string): Problem => ({
+  code: 'E_NO_EFFECT',
+  host: null,
+  step: title,
+  message: `Tried ${MOST_TIMES} times without lasting effect: ${title}.`,
+  hint: 'Read the logs (`npm run repair -- logs`), and check whether somebody else changes this cluster at the same time. Then deploy again.',
+});
