@@ -70,7 +70,10 @@ export function damaged(desired: ClusterJson, truth: Truth, { kind, at }: Damage
       });
     case 'decommissioned':
       return onRows(truth, rows => {
-        const row = pick(rows.backends, at);
+        const row = pick(
+          rows.backends.filter(one => one.computes !== true),
+          at,
+        );
         const backends = rows.backends.map(one => (one === row ? { ...one, system_decommissioned: true } : one));
         return { ...rows, backends };
       });
@@ -126,6 +129,10 @@ export function damaged(desired: ClusterJson, truth: Truth, { kind, at }: Damage
         ...rows,
         backends: [...rows.backends, newBackend(`10.0.1.${at + 1}`, 9050, 'cn')],
       }));
+    case 'volume-differs':
+      return onRows(truth, rows =>
+        rows.volume == null ? rows : { ...rows, volume: { ...rows.volume, current: false } },
+      );
     case 'silent':
       return onContainer(truth, at, (world, host, service) =>
         quiet(
@@ -268,7 +275,7 @@ export function quiet(world: World, host: string, service: string): World {
   const rows = world.cluster.value;
   if (service !== 'starrocks-fe') {
     const machine = world.hosts[host];
-    const index = Number(/(\d+)$/.exec(service)?.[1] ?? 0);
+    const index = service === 'starrocks-cn' ? 2 : Number(/(\d+)$/.exec(service)?.[1] ?? 0);
     // Both port numbers that a recipe can give to an instance.
     const ports = machine === undefined ? [] : [9050 + index, 9150 + index];
     const backends = rows.backends.map(row =>

@@ -71,15 +71,16 @@ function limited(hosts: readonly (DraftHost | null)[]): (DraftHost | null)[] {
 
 function compiled({ hosts, master, replication, release, edit_log_port }: Draft, recipe: Recipe): ClusterJson {
   const all = cluster(
-    hosts.map(host => host ?? { fe: null, be: 0 }),
+    hosts.map(host => (host === null ? { fe: null, be: 0 } : recipe.shared_data ? computing(host) : host)),
     {
       version: RELEASES[release] ?? RELEASES[0],
       master_host: `10.0.0.${master + 1}`,
       allow_outage: recipe.allow_outage,
       password_env: recipe.password ? 'STARROCKS_PASSWORD' : null,
+      ...(recipe.shared_data && { shared_data: { location: 's3://lake', properties: {}, secrets: {} } }),
     },
   );
-  const backends = hosts.reduce((sum, host) => sum + (host?.be ?? 0), 0);
+  const backends = recipe.shared_data ? 0 : hosts.reduce((sum, host) => sum + (host?.be ?? 0), 0);
   return {
     ...all,
     default_replication_num: Math.max(1, Math.min(replication, backends)),
@@ -90,6 +91,9 @@ function compiled({ hosts, master, replication, release, edit_log_port }: Draft,
     }),
   };
 }
+
+const computing = (host: DraftHost): HostSketch =>
+  host.be === 0 ? host : { ...host, be: 0, cn: `${host.be_conf ?? ''}${host.data ?? ''}` };
 
 function withPorts(host: CompiledHost, draft: DraftHost, edit_log_port: number): CompiledHost {
   const { fe } = host;

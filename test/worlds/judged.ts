@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Problem } from '#deploy/error.ts';
 import { unfold } from '#deploy/plan/plan.ts';
 import { violations } from '#deploy/prove/invariants.ts';
+import { stateKey } from '#deploy/prove/state-key.ts';
 import { changed } from '#deploy/verify/changed.ts';
 import { afterHeartbeats } from '#deploy/world/after-heartbeats.ts';
 import { convergeAll } from '#deploy/world/situation.ts';
@@ -31,7 +32,7 @@ const DELIBERATE: ReadonlySet<string> = new Set([
   'E_UNREACHABLE',
   // Without a leader the model does not know who had a vote, so its elections prove nothing.
   'E_NO_LEADER',
-  // The model has no compute nodes.
+  // Somebody has added a compute node by hand.
   'E_COMPUTE_NODES',
 ]);
 
@@ -61,6 +62,7 @@ export function judged(recipe: Recipe): Verdict {
   const search = refused.size > 0 && !meant && nodes <= MOST_NODES;
   const complaint =
     unsafe(met, waves) ??
+    unseen(met, waves, end) ??
     contract(met, waves, end) ??
     (problems.length === 0 && (!open || draining) ? atItsEnd(met, end, waiting) : null) ??
     (search ? needlessly(met, [...refused, ...[...problems, ...waiting].map(one => one.message)], end) : null);
@@ -75,6 +77,13 @@ function unsafe({ desired, truth }: Triple, waves: Waves): string | null {
     if (wrong !== undefined) return `${wave.title} (${wave.steps.map(stepTitle).join(', ')}): ${wrong}`;
   }
   return null;
+}
+
+/** Checks that the proof can tell the world after each wave from the one before it. */
+function unseen({ desired }: Triple, waves: Waves, end: World): string | null {
+  const keys = [...waves.map(({ meets }) => meets), end].map(world => stateKey(desired, { world, away: {} }));
+  const wave = waves.find((_, at) => keys[at] === keys[at + 1]);
+  return wave === undefined ? null : `the proof sees no effect of this: ${wave.title}`;
 }
 
 /** Checks that the rows and containers of nodes without a step are unchanged. */

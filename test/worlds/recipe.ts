@@ -72,6 +72,7 @@ export const DAMAGES = [
   'disks-vacant',
   'settings-declined',
   'compute-node-added',
+  'volume-differs',
 ] as const;
 
 /**
@@ -83,6 +84,8 @@ export interface Recipe {
   readonly replication: number;
   readonly allow_outage: boolean;
   readonly password: boolean;
+  /** The data is on object storage, and each machine with BEs has a compute node instead. */
+  readonly shared_data: boolean;
   /** Index into RELEASES. */
   readonly release: number;
   /** Nothing was ever deployed. */
@@ -153,6 +156,7 @@ export const recipe: fc.Arbitrary<Recipe> = fc.record({
   replication: fc.constantFrom(3, 1, 2, 3, 5, 4, 3),
   allow_outage: fc.boolean(),
   password: fc.boolean(),
+  shared_data: fc.integer({ min: 0, max: 7 }).map(number => number === 7),
   release: fc.nat({ max: RELEASES.length - 1 }),
   fresh: fc.integer({ min: 0, max: 19 }).map(number => number === 19),
   edits: fc.array(edit, { maxLength: 2 }),

@@ -120,6 +120,8 @@ export const SITUATIONS: Readonly<Record<string, (met: Met) => boolean>> = {
     Object.values(triple.truth.world.hosts).some(host => host.known && host.value.copies !== undefined),
   'observer in a change of the release': met =>
     some(met, step => ['upgrade', 'downgrade'].includes(step.action) && fe(step) && roleOf(met, step) === 'observer'),
+  'object storage: the volume set': met => some(met, step => step.action === 'volume'),
+  'object storage: compute nodes restarted': met => titled(met, 'restart compute nodes'),
   'location labels set': met => some(met, step => step.action === 'label'),
   'two BEs of one location at once': ({ waves }) =>
     waves.some(({ title, steps }) => title === 'restart BEs' && steps.length > 1),

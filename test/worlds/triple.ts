@@ -25,7 +25,7 @@ export interface Triple {
   readonly halfDone: boolean;
 }
 
-/** Every BE has tablets, because nobody would miss an empty one. */
+/** Every BE but a compute node has tablets, because nobody would miss an empty one. */
 const TABLETS = 12;
 
 export function triple(recipe: Recipe): Triple {
@@ -56,7 +56,7 @@ export function triple(recipe: Recipe): Triple {
 function filled(world: World): World {
   if (!world.cluster.known) return world;
   const rows = world.cluster.value;
-  const backends = rows.backends.map(row => ({ ...row, tablet_num: TABLETS }));
+  const backends = rows.backends.map(row => (row.computes === true ? row : { ...row, tablet_num: TABLETS }));
   return { ...world, cluster: known({ ...rows, backends }) };
 }
 

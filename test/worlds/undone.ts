@@ -7,6 +7,7 @@ export function undone(desired: ClusterJson, was: ClusterJson, world: World): st
   if (!world.cluster.known) return ['no leader answers'];
   const rows = world.cluster.value;
   const looked = desired.hosts.filter(host => world.hosts[host.address]?.known === true);
+  const volumeDiffers = rows.volume === null || rows.volume?.current === false;
   return [
     ...looked.flatMap(host => (host.fe === null ? [] : frontend(host, host.fe, world))),
     ...looked.flatMap(host => host.be.flatMap(be => backend(host, be, world))),
@@ -15,6 +16,7 @@ export function undone(desired: ClusterJson, was: ClusterJson, world: World): st
     ...leavingBetween(was, desired)
       .filter(host => !host.maintenance)
       .flatMap(host => left(host, world)),
+    ...(volumeDiffers && looked.some(({ fe }) => fe !== null) ? ['the volume is not as declared'] : []),
     ...(rows.root_open && desired.password_env !== null ? ['root has no password'] : []),
   ];
 }
@@ -40,7 +42,9 @@ function backend(host: CompiledHost, be: CompiledHost['be'][number], world: Worl
   return [
     ...(row.alive ? [] : [`${key} is not alive`]),
     ...(row.system_decommissioned ? [`${key} drains`] : []),
-    ...(host.location === null || row.location === host.location ? [] : [`${key} has the label ${row.location}`]),
+    ...(host.location === null || be.index === 'cn' || row.location === host.location
+      ? []
+      : [`${key} has the label ${row.location}`]),
     ...container(host, be, world),
   ];
 }

@@ -17,6 +17,7 @@ import {
   withBackends,
   withMachine,
   withoutFrontend,
+  withRows,
 } from '../plan/worlds.ts';
 
 const three: HostSketch[] = [{}, {}, {}];
@@ -72,10 +73,23 @@ const racks = (conf: string) =>
     { default_replication_num: 5 },
   );
 
+const lake = (cn: string) =>
+  cluster(
+    three.map(() => ({ be: 0, cn })),
+    { default_replication_num: 1, shared_data: { location: 's3://lake', properties: {}, secrets: {} } },
+  );
+
 /** What is met, and how many states two faults lead to at least: fewer mean that something is not looked at any more. */
 const SITUATIONS: readonly (readonly [what: string, states: number, ClusterJson, World])[] = [
   ['founds a cluster of three', 1000, plain, emptyWorld(plain)],
   ['founds a cluster of five whose root has a password', 1500, locked, emptyWorld(locked)],
+  ['founds a cluster on object storage', 1000, lake(''), emptyWorld(lake(''))],
+  [
+    'changes the volume and the compute nodes',
+    1000,
+    lake('x'),
+    withRows(meets(lake('x'), deployed(lake(''))), rows => ({ ...rows, volume: null })),
+  ],
   ['has nothing to do', 350, plain, deployed(plain)],
   ['changes FEs and BEs', 4000, changed, meets(changed, deployed(plain))],
   ['changes five FEs and six BEs', 20_000, fiveAndSix('x'), meets(fiveAndSix('x'), deployed(fiveAndSix('')))],

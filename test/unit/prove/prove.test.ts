@@ -1,9 +1,14 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
+import { explore } from '#deploy/prove/explore.ts';
 import { violations } from '#deploy/prove/invariants.ts';
 import { prove } from '#deploy/prove/prove.ts';
+import { newBackend, newFrontend } from '#deploy/world/fresh-world.ts';
+import type { Request } from '#deploy/world/situation.ts';
+import { sqlOperations } from '#deploy/world/sql-operations.ts';
 import type { Step } from '#deploy/world/step.ts';
-import { unknown } from '#deploy/world/world.ts';
+import { MAPPED, unknown, type World } from '#deploy/world/world.ts';
 import {
   cluster,
   deployed,
@@ -12,6 +17,7 @@ import {
   meets,
   plannedSteps,
   stopped,
+  withBackends,
   withMachine,
   withRows,
 } from '../plan/worlds.ts';
@@ -98,5 +104,59 @@ describe('a plan', () => {
         steps.filter(step => step.action === 'found'),
       ),
     ).toEqual(['found the cluster on 10.0.0.1: an FE with empty metadata and nobody to join founds a second cluster']);
+  });
+});
+
+describe('the proof follows a plan to its last wave', () => {
+  const lake = (cn: string) =>
+    cluster(
+      [1, 2, 3].map(() => ({ be: 0, cn })),
+      { default_replication_num: 1, shared_data: { location: 's3://lake', properties: {}, secrets: {} } },
+    );
+  const otherVolume = withRows(meets(lake('b'), deployed(lake('a'))), rows => ({
+    ...rows,
+    volume: { name: 'volume', location: 's3://lake', is_default: true, current: false },
+  }));
+  const labelled = cluster([1, 2, 3].map(rack => ({ be_conf: 'x', location: `rack:${rack}` })));
+  const dead = ['10.0.0.8', '10.0.0.9'];
+  const withStrangers = withRows(deployed(three), rows => ({
+    ...rows,
+    frontends: [...rows.frontends, ...dead.map(host => newFrontend(host, 9010, 'OBSERVER', 'new'))],
+    backends: [...rows.backends, ...dead.map(host => newBackend(host, 9050))],
+  }));
+
+  it.each<[string, ClusterJson, World, Request]>([
+    ['that founds a cluster on object storage', lake('a'), emptyWorld(lake('a')), everything],
+    ['behind a step that sets only the volume', lake('b'), otherVolume, everything],
+    ['behind a step that sets only labels', labelled, meets(labelled, deployed(three)), everything],
+    [
+      'behind a step that only finishes a change of address',
+      changed,
+      withBackends(world, '10.0.0.2', { registered: `${MAPPED}10.0.0.2` }),
+      everything,
+    ],
+    ['that drops rows of machines which nobody declares', three, withStrangers, { ...everything, intent: 'drop' }],
+  ])('%s', (_, desired, met, request) => {
+    const { waves } = makePlan(desired, met, request);
+    expect(waves.length).toBeGreaterThan(2);
+    expect(explore(desired, met, request, { faults: 0, limit: 100, safetyOnly: true })).toEqual({
+      states: waves.length + 1,
+      exhaustive: true,
+      story: null,
+    });
+  });
+
+  it('or refuses it, if it sees no effect of a step', () => {
+    const blind = vi.spyOn(sqlOperations.setVolume, 'after').mockImplementation(same => same);
+    onTestFinished(() => blind.mockRestore());
+    expect(prove(lake('b'), otherVolume, everything, { waves: [] }).problem).toMatchObject({
+      code: 'E_PLAN_UNSAFE',
+      hint: expect.stringContaining('a bug in this tool'),
+      detail: [
+        '1. prepare 10.0.0.1, prepare 10.0.0.2, prepare 10.0.0.3',
+        '2. the run would set the storage volume',
+        '3. the proof sees no effect of a step, so it cannot judge the steps after it',
+      ],
+    });
   });
 });

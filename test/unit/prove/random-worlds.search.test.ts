@@ -21,7 +21,7 @@ describe('the planner, in worlds that nobody thought of', () => {
         { kind: 'role-changed', at: 0 },
         { kind: 'host-removed', at: 3 },
       ],
-      ...{ before: [{ kind: 'unreachable', at: 4 }], after: [], monitoring: null },
+      ...{ before: [{ kind: 'unreachable', at: 4 }], after: [], monitoring: null, shared_data: false },
     });
     expect([complaint, searched]).toEqual([null, true]);
   });

@@ -60,17 +60,23 @@ export function explore(desired: ClusterJson, world: World, request: Request, bo
   const seen = new Set([first.key]);
   const queue: Place[] = [first];
   const path = new Map<string, string>();
+  const failed = (state: State, decision: Next, wrong: string): Exploration => ({
+    states: queue.length,
+    exhaustive: false,
+    story: told(state, decision, wrong),
+  });
   let exhaustive = true;
   for (let at = 0; at < queue.length; at += 1) {
     const state = queue[at] as Place;
     const decision = next(view({ desired, world: state.world, request, memory: state.memory }));
     const wrong =
       decision.kind === 'wave' || bounds.safetyOnly !== true ? judged(desired, state, decision, request) : null;
-    if (wrong !== null) return { states: queue.length, exhaustive: false, story: told(state, decision, wrong) };
+    if (wrong !== null) return failed(state, decision, wrong);
     const after = successors(desired, state, decision);
     for (const following of [...after, ...struck(desired, state)]) {
       const key = keyOf(desired, following);
       if (following === after[0] && key !== state.key) path.set(state.key, key);
+      else if (following === after[0] && decision.kind === 'wave') return failed(state, decision, UNSEEN);
       if (seen.has(key)) continue;
       if (queue.length >= bounds.limit) {
         exhaustive = false;
@@ -86,6 +92,9 @@ export function explore(desired: ClusterJson, world: World, request: Request, bo
   const story = caught === undefined ? null : [...way(caught), 'from there it goes round in circles'];
   return { states: queue.length, exhaustive, story };
 }
+
+/** The search would take the state after such a step for one that it has judged, and end as if it were complete. */
+const UNSEEN = 'the proof sees no effect of a step, so it cannot judge the steps after it';
 
 /** States that a run without faults reaches again and again. */
 function inCircles(path: ReadonlyMap<string, string>): Set<string> {

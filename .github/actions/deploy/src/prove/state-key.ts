@@ -1,6 +1,6 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { isUnheard, newestHeartbeat } from '../world/heartbeat.ts';
-import type { BackendRow, FrontendRow, HostWorld } from '../world/world.ts';
+import type { BackendRow, ClusterRows, FrontendRow, HostWorld } from '../world/world.ts';
 import type { Truth } from './fault.ts';
 
 /**
@@ -42,10 +42,15 @@ export function stateKey(desired: ClusterJson, { world, away }: Truth): string {
   const leaving = new Set(world.leaving.map(host => host.address));
   for (const host of desired.hosts) look(host, leaving.has(host.address));
   for (const host of world.leaving) if (!declared.has(host.address)) look(host, true);
-  const cluster =
-    rows === null ? 'none' : `${rows.leader}${rows.root_open}${rows.user_missing === true}${rows.unhealthy_tablets}`;
-  return `${cluster}/${named.join('/')}/${folded.sort().join('/')}`;
+  for (const address of new Set([...frontends.keys(), ...backends.keys()])) {
+    const isStrange = !declared.has(address) && !leaving.has(address);
+    if (isStrange) named.push(`${address}${frontends.has(address)}${backends.get(address)}`);
+  }
+  return `${rows === null ? 'none' : clusterText(rows)}/${named.join('/')}/${folded.sort().join('/')}`;
 }
+
+const clusterText = ({ leader, root_open, user_missing, unhealthy_tablets, volume }: ClusterRows): string =>
+  `${leader}${root_open}${user_missing === true}${unhealthy_tablets}${JSON.stringify(volume)}`;
 
 /** Most parts of a world are the same objects as in the world before it, so their texts are cached. */
 const texts = new WeakMap<object, string>();
@@ -70,8 +75,10 @@ const kindOfHost = (host: CompiledHost): string =>
 const frontendText = ({ role, alive, join, last_heartbeat, version }: FrontendRow): string =>
   `${role[0]}${Number(alive)}${Number(join)}${Number(last_heartbeat !== null)}${version}`;
 
-const backendText = ({ heartbeat_port, alive, system_decommissioned, tablet_num, version }: BackendRow): string =>
-  `${heartbeat_port}${Number(alive)}${Number(system_decommissioned)}${tablet_num}${version}`;
+function backendText(row: BackendRow): string {
+  const { heartbeat_port, alive, system_decommissioned, tablet_num, version, location, registered = '' } = row;
+  return `${heartbeat_port}${Number(alive)}${Number(system_decommissioned)}${tablet_num}${version}${location}${registered}`;
+}
 
 const machineText = ({ containers, fe, be, staged, copies = [], files, images, disks, reboot }: HostWorld): string =>
   [
