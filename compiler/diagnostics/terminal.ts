@@ -1,5 +1,5 @@
 import { isPasswordVariable } from '../rules/password.ts';
-import { isSecretKey } from '../rules/secret-conf.ts';
+import { holdsSecret } from '../rules/secret-conf.ts';
 import type { Code } from './code.ts';
 import { plural } from './counted.ts';
 import type { Diagnostic, RelatedPlace, Severity } from './diagnostic.ts';
@@ -88,7 +88,7 @@ function withoutPassword(line: string): string {
     const value = line.slice(index + key.length);
     const word = /^\w+(?=\s*([,}#]|$))/.exec(value)?.[0] ?? '';
     const mayBeThere = word === 'true' || word === 'false' || isPasswordVariable(word);
-    if (isSecretKey(name) && !mayBeThere) return masked(line, index + key.length);
+    if (holdsSecret(name, /^\S*/.exec(value)?.[0] ?? '') && !mayBeThere) return masked(line, index + key.length);
   }
   return line;
 }

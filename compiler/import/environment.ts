@@ -18,7 +18,6 @@ export function environmentOf(files: readonly EnvFile[], used: ReadonlySet<strin
         !used.has(name) &&
         !isReserved(name) &&
         !holdsSecret(name, value) &&
-        !/TOKEN|CREDENTIAL/.test(name) &&
         files.every(({ values }) => values[name] === value),
     ),
   );

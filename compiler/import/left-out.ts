@@ -1,4 +1,4 @@
-import { holdsSecret, isSecretKey } from '../rules/secret-conf.ts';
+import { holdsSecret } from '../rules/secret-conf.ts';
 import type { EnvFile } from './read-env.ts';
 
 /**
@@ -13,7 +13,7 @@ export function leftOut({ file, values, lines, unread }: EnvFile, used: Readonly
   const all = [...others, ...unread.map((line): [number, string] => [line, 'not KEY=value, or written again below'])];
   if (all.length === 0) return [];
   const named = all.toSorted(([a], [b]) => a - b).map(([line, what]) => `line ${line} (${what})`);
-  const secrets = others.filter(([, key]) => !isSecretKey(key) && holdsSecret(key, values[key] ?? ''));
+  const secrets = others.filter(([, key]) => !holdsSecret(key, '') && holdsSecret(key, values[key] ?? ''));
   return [
     `${file}: not imported: ${named.join(', ')}.`,
     ...secrets.map(

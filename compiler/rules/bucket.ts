@@ -3,7 +3,7 @@ import { nearest } from '../diagnostics/nearest.ts';
 import { ofS3 } from '../releases/volume-properties.ts';
 import type { Lines } from '../schema/settings.ts';
 import { checkSecrets } from './conf-secrets.ts';
-import { inGit, isSecretKey, variableFor } from './secret-conf.ts';
+import { inGit, isSurelySecret, variableFor } from './secret-conf.ts';
 import { propertyOf } from './storage-conf.ts';
 
 /** The way to object storage, as `shared_data` and `backup` describe it with StarRocks' names. */
@@ -29,9 +29,9 @@ export const NOWHERE = [
 
 /** @param owner `A storage volume`: StarRocks' thing that has these properties */
 export const checkBucketLines = (bucket: BucketLines, owner: string): Finding[] => [
-  ...bucket.properties.flatMap(({ name, key }) =>
-    isSecretKey(name) ? [inGit(name, key, `Write \`secrets: { ${name}: ${variableFor(name)} }\` instead.`)] : [],
-  ),
+  ...bucket.properties
+    .filter(isSurelySecret)
+    .map(({ name, key }) => inGit(name, key, `Write \`secrets: { ${name}: ${variableFor(name)} }\` instead.`)),
   ...misspelt(bucket, owner),
   ...checkSecrets(bucket.secrets, bucket.properties, 'properties'),
 ];

@@ -6,7 +6,7 @@ const secretName =
   /^(?!enable_).*(passwo?r?d|pwd|secret|(secret|access|shared|private|master)_key|(auth|sas)_token|_sk)$/i;
 
 /** Tells whether StarRocks keeps a secret under this key of fe.conf or be.conf, for example `ssl_keystore_password`. */
-export const isSecretKey = (name: string): boolean => secretName.test(name);
+const isSecretKey = (name: string): boolean => secretName.test(name);
 
 /** The name of an environment variable that holds a secret, as a pattern. */
 export const VARIABLE = '[A-Z_][A-Z0-9_]*';
@@ -24,23 +24,41 @@ export const ofEnvironment = (secrets: Lines): Lines => secrets.filter(({ name }
 /** The environment variable that we propose for a secret: `AWS_S3_SECRET_KEY` for `aws.s3.secret_key`. */
 export const variableFor = (name: string): string => name.toUpperCase().replaceAll(/\W/g, '_');
 
-/** JVM properties with a secret, such as `-Djavax.net.ssl.trustStorePassword=…`: name and value. */
-export const secretProperties = (options: string): (readonly [name: string, value: string])[] =>
-  [...options.matchAll(/(-D[\w.]*passwo?r?d)=([^\s"']+)/gi)].map(([, name = '', value = '']) => [name, value] as const);
-
 export const isKeyOfAws = (text: string): boolean => /^(AKIA|ASIA)[A-Z0-9]{16}$/.test(text);
 
 /** Further forms that only secrets have: a private key, a token of GitHub, a JSON web token, a login in a URL. */
 const secretForm = /-----BEGIN [A-Z ]*PRIVATE KEY|^gh[a-z]_\w{30,}$|^eyJ[\w-]+\.[\w-]+\.|:\/\/[^\s/:@]+:[^\s/@]+@/;
 
-/** Tells whether a setting or a variable is a secret, by its name or by the form of its value. */
-export const holdsSecret = (name: string, value: string): boolean =>
+const isSure = (name: string, value: string): boolean =>
   isSecretKey(name) || isKeyOfAws(value) || secretForm.test(value);
+
+/** The user of a URL may be a token. Azure's URLs have the name of a container in that place. */
+const urlWithUser = /(?<!(?:abfs|wasb)s?:)\/\/[^\s/]*@/;
+
+/** A variable such as GOOGLE_APPLICATION_CREDENTIALS names a file. */
+const isLikely = (name: string, value: string): boolean =>
+  isSure(name, value) || urlWithUser.test(value) || (/TOKEN|CREDENTIAL/.test(name) && !value.startsWith('/'));
+
+/** Finds `name=value` with a secret in JVM options or in a URL, such as `-Djavax.net.ssl.trustStorePassword=…`. */
+export const secretProperties = (text: string): (readonly [name: string, value: string])[] =>
+  [...text.matchAll(/(?<![\w.-])([\w.-]+)=(?=([^\s"']+))/g)]
+    .map(([, name = '', value = '']) => [name, value] as const)
+    .filter(([name, value]) => isLikely(name.replaceAll('.', '_'), value));
+
+/** Returns the secrets in a setting or a variable: those of its properties, or else its whole value, or none. */
+export function secretsIn(name: string, value: string): string[] {
+  const parts = isSecretKey(name) ? [] : secretProperties(value).map(([, secret]) => secret);
+  return parts.length === 0 && isLikely(name, value) ? [value] : parts;
+}
+
+/** Tells whether a setting or a variable may hold a secret. No page shows such a value, and no import writes it. */
+export const holdsSecret = (name: string, value: string): boolean => secretsIn(name, value).length > 0;
 
 /** Returns a value for a hint: messages end up in logs. */
 export const unlessSecret = (name: string, value: string): string => (holdsSecret(name, value) ? '…' : value);
 
-const isSecret = ({ name, value }: Line): boolean => holdsSecret(name, valueText(value));
+/** Tells whether a line of cluster.yaml holds a secret beyond doubt. A guess must not keep a file from compiling. */
+export const isSurelySecret = ({ name, value }: Line): boolean => isSure(name, valueText(value));
 
 /**
  * Reports a secret without repeating it.
@@ -66,7 +84,7 @@ export const hasSecret = (text: string): boolean => secretText.some(sign => sign
 /** Reports environment variables with a secret. @param owner the key that keeps them out of git */
 export const checkSecretNames = (variables: Lines, owner: 'fe_secrets' | 'be_secrets'): Finding[] =>
   variables.flatMap(line => {
-    if (!isSecret(line)) return [];
+    if (!isSurelySecret(line)) return [];
     const way = isVariable(line.name) ? `Write \`${owner}: { ${line.name}: ${line.name} }\` instead.` : undefined;
     return [inGit(line.name, line.key, way)];
   });
@@ -74,7 +92,7 @@ export const checkSecretNames = (variables: Lines, owner: 'fe_secrets' | 'be_sec
 /** Reports secrets in `fe_conf`, `be_conf` and the JVM options. */
 export const checkSecrets = (conf: Lines, options: Placed<string> | undefined, kind: 'fe' | 'be'): Finding[] => [
   ...conf.flatMap(line =>
-    isSecret(line)
+    isSurelySecret(line)
       ? [inGit(line.name, line.key, `Write \`${kind}_secrets: { ${line.name}: ${variableFor(line.name)} }\` instead.`)]
       : [],
   ),

@@ -5,7 +5,7 @@ import type { Finding } from '../diagnostics/finding.ts';
 import type { Clean } from '../forms/clean-value.ts';
 import { scalarOf, yamlText } from '../forms/yaml-text.ts';
 import { type Line, type Lines, valueText } from '../schema/settings.ts';
-import { holdsSecret, inGit, variableFor } from './secret-conf.ts';
+import { holdsSecret, inGit, isSurelySecret, variableFor } from './secret-conf.ts';
 
 /** Settings of fe.conf from which StarRocks can make a storage volume itself. */
 export const isStorageKey = (key: string): boolean =>
@@ -84,7 +84,7 @@ export function withoutSharedData(host: FeLines): Finding[] {
 /** Refuses the secrets among the lines. `fe_secrets` is no way out, because it refuses them beside `shared_data`. */
 export const secretsOfStorage = (host: FeLines): Finding[] =>
   host.fe_conf.flatMap(line => {
-    if (!isStorageKey(line.name) || !holdsSecret(line.name, valueText(line.value))) return [];
+    if (!isStorageKey(line.name) || !isSurelySecret(line)) return [];
     const entry = `${propertyOf(line.name)}: ${variableFor(line.name)}`;
     return [
       inGit(line.name, line.key, `Delete the line. On object storage, \`shared_data.secrets\` takes \`${entry}\`.`),

@@ -1,5 +1,5 @@
 import { scalarOf, yamlText } from '../forms/yaml-text.ts';
-import { holdsSecret, isSecretKey, secretProperties } from '../rules/secret-conf.ts';
+import { holdsSecret, secretProperties } from '../rules/secret-conf.ts';
 import type { MapNode, Node } from '../source/node.ts';
 import { definitions } from './cluster-yaml.ts';
 import { resolve, type SchemaNode, typesOf } from './keys.ts';
@@ -10,7 +10,7 @@ import { resolve, type SchemaNode, typesOf } from './keys.ts';
  */
 export function written(node: Node, key = '', most = 3): string {
   if (key === 'password') return 'true';
-  if (isSecretKey(key)) return '…';
+  if (holdsSecret(key, node.kind === 'scalar' ? node.source : '')) return '…';
   if (node.kind === 'scalar') return node.source === '' ? '…' : node.source.slice(0, 60);
   const parts =
     node.kind === 'list'

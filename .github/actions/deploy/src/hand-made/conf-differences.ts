@@ -1,5 +1,5 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
-import { isSecretKey, secretProperties } from '#compiler/rules/secret-conf.ts';
+import { holdsSecret, secretProperties } from '#compiler/rules/secret-conf.ts';
 import type { Desired } from '../repository/desired.ts';
 import { confValues, heapMib, javaLine } from '../world/conf-values.ts';
 import { computes, servicesOf } from '../world/place.ts';
@@ -84,7 +84,7 @@ const isFromRun = (value = ''): boolean => value.startsWith('${SECRET_');
 
 /** Hides secrets, because more people read reports than the conf files on the machines. */
 const shown = (key: string, conf: ReadonlyMap<string, string>): string =>
-  isSecretKey(key) && conf.has(key) ? 'a secret' : (conf.get(key) ?? 'unset');
+  conf.has(key) && holdsSecret(key, conf.get(key) ?? '') ? 'a secret' : (conf.get(key) ?? 'unset');
 
 /**
  * Returns the JVM options that only the found conf has, such as those of Kerberos, agents and opened packages. Leaves out

@@ -1,6 +1,6 @@
 import { parse } from 'yaml';
 import { isReserved } from '#compiler/rules/environment.ts';
-import { isSecretKey } from '#compiler/rules/secret-conf.ts';
+import { holdsSecret } from '#compiler/rules/secret-conf.ts';
 import { isOfOthers, isOldScript } from '#compiler/rules/without-effect.ts';
 import type { HandMade } from '../world/world.ts';
 
@@ -136,7 +136,7 @@ function environment(
       (wanted.has(name) || !env_of_image.includes(name)),
   );
   return names.map(name => {
-    const keeps = isSecretKey(name) ? `${kind}_secrets` : key;
+    const keeps = holdsSecret(name, env[name] ?? '') ? `${kind}_secrets` : key;
     if (!wanted.has(name)) return `it would lose the environment variable ${name}; keep it with \`${keeps}\``;
     if (env[name] === undefined) return `it has no environment variable ${name}, which \`${key}\` sets`;
     return `its environment variable ${name} has another value than \`${key}\` gives it`;

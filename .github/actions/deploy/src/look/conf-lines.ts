@@ -1,6 +1,6 @@
 import { beConf, feConf } from '#compiler/emit/conf.ts';
 import { isPlain, refuseKey } from '#compiler/rules/conf.ts';
-import { isSecretKey } from '#compiler/rules/secret-conf.ts';
+import { holdsSecret } from '#compiler/rules/secret-conf.ts';
 import { isStorageKey } from '#compiler/rules/shared-data.ts';
 import type { Settings } from '../starrocks/cluster-seen.ts';
 import { confValues } from '../world/conf-values.ts';
@@ -26,8 +26,8 @@ export function confLines(
     if (/^[A-Z]/.test(name) || (key === 'be_conf' && name.startsWith('sys_log_'))) return false;
     if (refuseKey(name, key) !== undefined || isStorageKey(name) || value === '' || written.get(name) === value)
       return false;
-    if (isPlain(value) && !isSecretKey(name)) return true;
-    if (isSecretKey(name)) secret(key === 'fe_conf' ? 'fe' : 'be', name);
+    if (isPlain(value) && !holdsSecret(name, value)) return true;
+    if (holdsSecret(name, value)) secret(key === 'fe_conf' ? 'fe' : 'be', name);
     else note(`the setting ${name} of ${who} cannot be written in a conf file, and was left out`);
     return false;
   });

@@ -1,7 +1,7 @@
 import { isDerived, isFeDefault } from '#compiler/releases/fe-default.ts';
 import { refuseKey } from '#compiler/rules/conf.ts';
 import { heapAlone, heapBesideBe } from '#compiler/rules/memory.ts';
-import { isSecretKey } from '#compiler/rules/secret-conf.ts';
+import { holdsSecret } from '#compiler/rules/secret-conf.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
 import type { RunningNode } from '../machine/machine-seen.ts';
 import type { Settings } from '../starrocks/cluster-seen.ts';
@@ -51,7 +51,9 @@ function ownSettings(source: EntrySource, node: RunningNode | undefined): Settin
       !written.has(name) && isFeDefault(name, value, release) === false && refuseKey(name, 'fe_conf') === undefined,
   );
   if (unwritten.length > 0) {
-    const changes = unwritten.map(([name, value]) => `${name} = ${isSecretKey(name) ? '***' : value}`).join(', ');
+    const changes = unwritten
+      .map(([name, value]) => `${name} = ${holdsSecret(name, value) ? '***' : value}`)
+      .join(', ');
     note(`the FE on ${machine.address} runs with ${changes}, but its next restart forgets that: it is not in fe.conf`);
   }
   return Object.fromEntries([...lines].filter(([name, value]) => isFeDefault(present(name), value, release) !== true));

@@ -1,6 +1,6 @@
 import { takesFile } from '#compiler/rules/container-files.ts';
-import { isReserved } from '#compiler/rules/environment.ts';
-import { isSecretKey, variableFor } from '#compiler/rules/secret-conf.ts';
+import { isReadByJvm, isReserved } from '#compiler/rules/environment.ts';
+import { holdsSecret, variableFor } from '#compiler/rules/secret-conf.ts';
 import { isOfOthers, isOldScript } from '#compiler/rules/without-effect.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
 import type { ContainerSeen } from '../machine/machine-seen.ts';
@@ -69,15 +69,16 @@ function fromRun(kind: 'fe' | 'be', names: ReadonlySet<string>, note: EntrySourc
   return { [`${kind}_secrets`]: secrets };
 }
 
-/** A variable such as GOOGLE_APPLICATION_CREDENTIALS names a file. */
-const holdsSecret = ([name, value]: readonly [string, string]): boolean =>
-  isSecretKey(name) || (/TOKEN|CREDENTIAL/.test(name) && !value.startsWith('/'));
-
-function environment(kind: 'fe' | 'be', { seen, secret }: EntrySource): Partial<HostEntry> {
+function environment(kind: 'fe' | 'be', { machine, seen, secret, note }: EntrySource): Partial<HostEntry> {
   const container = seen?.nodes.find(node => node.kind === kind)?.container;
   const set = Object.entries(container?.env ?? {}).filter(([name]) => !isReserved(name) && !isOfOthers(name));
-  const open = set.filter(variable => !holdsSecret(variable));
-  for (const [name] of set.filter(holdsSecret)) secret(kind, name);
+  const open = set.filter(variable => !holdsSecret(...variable));
+  for (const [name] of set.filter(variable => holdsSecret(...variable))) {
+    // `fe_secrets` and `be_secrets` refuse a variable that every JVM prints.
+    if (isReadByJvm(name))
+      note(`the variable ${name} of the ${kind.toUpperCase()} on ${machine.address} holds a secret, and was left out`);
+    else secret(kind, name);
+  }
   return open.length === 0 ? {} : { [`${kind}_env`]: Object.fromEntries(open) };
 }
 

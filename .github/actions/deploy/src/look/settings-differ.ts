@@ -1,4 +1,4 @@
-import { isSecretKey } from '#compiler/rules/secret-conf.ts';
+import { holdsSecret } from '#compiler/rules/secret-conf.ts';
 import { addressRange } from '../report/address-range.ts';
 import type { Settings } from '../starrocks/cluster-seen.ts';
 
@@ -33,7 +33,10 @@ export function differingSettings(nodes: ReadonlyMap<string, Settings>): Setting
       }
       if (byValue.size === 1) return [];
       const values = [...byValue]
-        .map(([value, names]) => ({ value: isSecretKey(key) && value !== UNSET ? 'a secret' : value, nodes: names }))
+        .map(([value, names]) => ({
+          value: value !== UNSET && holdsSecret(key, value) ? 'a secret' : value,
+          nodes: names,
+        }))
         .sort((a, b) => b.nodes.length - a.nodes.length);
       return [{ key, values }];
     });

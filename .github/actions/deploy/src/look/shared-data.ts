@@ -1,9 +1,10 @@
-import { variableFor } from '#compiler/rules/secret-conf.ts';
+import { holdsSecret, variableFor } from '#compiler/rules/secret-conf.ts';
 import type { SharedData } from '#compiler/schema/written.ts';
 import type { ClusterSeen } from '../starrocks/cluster-seen.ts';
 import type { HostEntry } from './entry-source.ts';
 
-const MASKED = /^\*+$/;
+/** StarRocks shows the secrets that it knows of as asterisks. */
+const isSecret = ([name, value]: readonly [string, string]): boolean => /^\*+$/.test(value) || holdsSecret(name, value);
 
 /** Describes the storage volume of a cluster on object storage; null if BEs hold the data. */
 export function sharedData({ volume }: ClusterSeen, note: (text: string) => void): SharedData | null {
@@ -11,8 +12,8 @@ export function sharedData({ volume }: ClusterSeen, note: (text: string) => void
   const { location, properties } = volume.value;
   // StarRocks also shows what is switched off.
   const set = Object.entries(properties).filter(([, value]) => value !== '' && value !== 'false');
-  const secrets = set.filter(([, value]) => MASKED.test(value)).map(([name]) => [name, variableFor(name)] as const);
-  const open = set.filter(([, value]) => !MASKED.test(value));
+  const secrets = set.filter(isSecret).map(([name]) => [name, variableFor(name)] as const);
+  const open = set.filter(property => !isSecret(property));
   if (secrets.length > 0)
     note(`give the run the secrets of the storage volume as ${secrets.map(([, name]) => name).join(' and ')}`);
   return {

@@ -1,4 +1,4 @@
-import { isSecretKey, secretProperties } from '#compiler/rules/secret-conf.ts';
+import { secretsIn } from '#compiler/rules/secret-conf.ts';
 import type { Env } from '../github/client.ts';
 import { confValues } from '../world/conf-values.ts';
 import type { Desired } from './desired.ts';
@@ -18,12 +18,9 @@ export function maskedValues(desired: Desired, env: Env): string[] {
 
 function confSecrets({ files }: Desired): string[] {
   const values = [...files.values()].flatMap(host =>
-    [...host].flatMap(([path, bytes]) => (path.endsWith('.conf') ? secretsIn(bytes.toString('utf8')) : [])),
+    [...host].flatMap(([path, bytes]) => (path.endsWith('.conf') ? secretsOfFile(bytes.toString('utf8')) : [])),
   );
   return [...new Set(values)].filter(value => CAN_BE_MASKED.test(value));
 }
 
-const secretsIn = (conf: string): string[] =>
-  [...confValues(conf, {})].flatMap(([name, value]) =>
-    isSecretKey(name) ? [value] : secretProperties(value).map(([, secret]) => secret),
-  );
+const secretsOfFile = (conf: string): string[] => [...confValues(conf, {})].flatMap(setting => secretsIn(...setting));

@@ -1,4 +1,4 @@
-import { isSecretKey, secretProperties } from '#compiler/rules/secret-conf.ts';
+import { holdsSecret } from '#compiler/rules/secret-conf.ts';
 import { confValues } from './conf-values.ts';
 
 /** Whether the file has lines `key = value`. */
@@ -6,8 +6,6 @@ export const isConf = (path: string): boolean => /\.(conf|env)$/.test(path);
 
 /** Longer values, such as JVM options, would hide the other changes. */
 const LONGEST = 60;
-/** `https://user:password@host` */
-const LOGIN = /\/\/[^/\s]*@/;
 
 const SHOWN = 3;
 
@@ -23,13 +21,9 @@ export function changedSettings(before: string, after: string): string {
   return `${shown.join(', ')}${more}`;
 }
 
-/** Whether nobody may read this value. */
-export const isSecretSetting = (name: string, value: string): boolean =>
-  isSecretKey(name) || LOGIN.test(value) || secretProperties(value).length > 0;
-
 function changeOf(name: string, was: string | undefined, is: string | undefined): string {
   const values = [was ?? '', is ?? ''];
-  if (values.some(value => isSecretSetting(name, value)) || values.join('').length > LONGEST) return `another ${name}`;
+  if (values.some(value => holdsSecret(name, value)) || values.join('').length > LONGEST) return `another ${name}`;
   if (was === undefined) return `${name} = ${is}`;
   return `${name} ${was} → ${is ?? 'default'}`;
 }

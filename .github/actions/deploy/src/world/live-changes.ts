@@ -5,7 +5,7 @@ import { Shared } from '#compiler/emit/shared.ts';
 import { textsInFolder } from '#compiler/emit/texts-in-folder.ts';
 import { confKind } from '#compiler/releases/conf-names.ts';
 import { isLive, liveDefault, type Node } from '#compiler/releases/live-settings.ts';
-import { isSecretSetting } from './changed-settings.ts';
+import { holdsSecret } from '#compiler/rules/secret-conf.ts';
 import { asWritten, confValues } from './conf-values.ts';
 import { servicesOf } from './place.ts';
 import { containerAt, type LiveChange, nodeKey, type World } from './world.ts';
@@ -89,7 +89,7 @@ function liveSettings(
   const names = [...new Set([...differing, ...changing])];
   return Object.fromEntries(
     names.flatMap(name => {
-      const isHidden = [was.get(name), is.get(name)].some(value => isSecretSetting(name, value ?? ''));
+      const isHidden = [was.get(name), is.get(name)].some(value => holdsSecret(name, value ?? ''));
       const value = isHidden || !isLive(node, name, release) ? null : shownAs(node, name, is.get(name), release);
       return value === null ? [] : [[name, value] as const];
     }),
