@@ -46,7 +46,7 @@ const PROGRAMS: Readonly<Record<string, string>> = {
 };
 
 /** Harmless programs that a change needs. */
-const NEEDED = ['sh', 'mktemp', 'tail', 'rm', 'tr', 'mkdir', 'dirname'];
+const NEEDED = ['sh', 'mktemp', 'rm', 'tr', 'mkdir', 'dirname'];
 
 /**
  * Makes the folder with the only programs that a change of a sandbox's machine finds. Without these, `doctor --fix` and a
@@ -69,7 +69,7 @@ export function makeBare(folder: string, bin: string, changes: string): void {
   for (const [path, text] of Object.entries(FILES)) write(join(folder, 'machine', path), text);
   for (const [name, text] of Object.entries(PROGRAMS)) write(join(changes, name), text);
   for (const name of NEEDED.slice(1)) symlinkSync(join('/usr/bin', name), join(changes, name));
-  for (const name of ['tee', 'sed']) write(join(changes, name), ELSEWHERE);
+  for (const name of ['tee', 'sed', 'tail']) write(join(changes, name), ELSEWHERE);
   for (const name of ['head', 'awk', 'sed']) write(join(bin, name), ELSEWHERE);
   write(join(bin, 'sudo'), PROGRAMS['sudo'] ?? '');
   write(

@@ -287,6 +287,7 @@ export class Sandbox {
       LANG: 'C.UTF-8',
       SANDBOX_DOCKER: `${address}/${DOCKER_PORT}`,
       BOOT_ID_FILE: join(folder, BOOT_ID),
+      MACHINE_ROOT: join(folder, 'machine'),
     };
     const engine = new Engine({
       folder,

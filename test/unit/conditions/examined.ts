@@ -52,6 +52,9 @@ export const good: Readonly<Record<string, string>> = {
   docker_caps: '000001ffffffffff',
   last_oom_kill: '',
   numa_kib: '0 67108864 1 67108864 ',
+  late_settings: 'vm.max_map_count=2000000=/etc/sysctl.d/99-sysctl.conf;',
+  hosts_template: '',
+  passing_lines: '',
 };
 
 const GB = 1e9;
@@ -224,6 +227,18 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
     'ports are not given to clients',
     { facts: { client_ports: '9000\t65535', reserved_ports: '9020-9050,9061' } },
     ...(['warn', '9060, 9070', "'net.ipv4.ip_local_reserved_ports = 9020-9050,9061,"] as const),
+  ],
+  [
+    'settings outlast the next boot',
+    { facts: { late_settings: 'vm.swappiness=60=/etc/sysctl.d/99-sysctl.conf;' } },
+    ...(['warn', '99-sysctl.conf sets vm.swappiness to 60', 'Remove the setting'] as const),
+  ],
+  [
+    'names outlast the next boot',
+    {
+      facts: { passing_lines: '10.0.0.1 starrocks-10-0-0-1;', hosts_template: '/etc/cloud/templates/hosts.suse.tmpl' },
+    },
+    ...(['warn', 'without starrocks-10-0-0-1', 'tee -a /etc/cloud/templates/hosts.suse.tmpl'] as const),
   ],
 ];
 

@@ -26,13 +26,13 @@ it('a machine that knows all names in both directions is as it should be', () =>
 
 it.each([
   ['db-1=127.0.1.1=db-1 db-2=10.0.0.2=db-2', 'db-1 is 127.0.1.1 on that machine itself', '10.0.0.1 db-1'],
-  ['db-1=10.0.0.1=db-1 db-2=?=? db-3=?=?', 'db-1 knows no address of db-2, db-3', '10.0.0.2 db-2\n10.0.0.3 db-3'],
+  ['db-1=10.0.0.1=db-1 db-2=?=? db-3=?=?', 'db-1 knows no address of db-2, db-3', "10.0.0.2 db-2' '10.0.0.3 db-3"],
   ['db-1=10.0.0.1=db-1 db-2=10.0.0.7=db-2', 'On db-1, db-2 is 10.0.0.7, but that machine has 10.0.0.2', ''],
 ])('a deploy is refused where a look-up gives %s', (known, says, lines) => {
   const { level, refused, ...one } = found(known);
   expect([level, refused.map(({ code }) => code)]).toEqual(['fail', ['E_NAMES']]);
   expect(one.says).toContain(says);
-  expect(one.command).toBe(lines === '' ? '' : `echo '${lines}' | sudo tee -a /etc/hosts`);
+  expect(one.command).toBe(lines === '' ? '' : `printf '%s\\n' '' '${lines}' | sudo tee -a /etc/hosts`);
 });
 
 it('another name of an address is only told', () => {

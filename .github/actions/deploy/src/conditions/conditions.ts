@@ -7,6 +7,7 @@ import { hardware } from './hardware.ts';
 import { kernel } from './kernel.ts';
 import { NAMES } from './names.ts';
 import { network } from './network.ts';
+import { nextBoot } from './next-boot.ts';
 import { ports } from './ports.ts';
 
 /** Everything that must be true of a machine. */
@@ -20,4 +21,5 @@ export const CONDITIONS: readonly Condition[] = [
   NAMES,
   ...network,
   ...ports,
+  ...nextBoot,
 ];

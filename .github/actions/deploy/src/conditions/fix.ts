@@ -4,7 +4,7 @@ import { quote } from '../ssh/quote.ts';
 export type Change =
   /** A setting of the kernel, by its name in sysctl. It holds at once, and after each reboot. */
   | { readonly kind: 'setting'; readonly name: string; readonly value: string }
-  /** `write` replaces the file, and `add` adds the lines at its end. */
+  /** `write` replaces the file, and `add` adds the lines at its end, also where its last line has no line break. */
   | { readonly kind: 'write' | 'add'; readonly path: string; readonly lines: readonly string[] }
   /** The next change follows a `try` even if that fails. */
   | { readonly kind: 'run' | 'try'; readonly words: readonly string[] };
@@ -33,17 +33,21 @@ export const SETTINGS_FILE = '/etc/sysctl.d/90-starrocks.conf';
 export function commandOf(changes: readonly Change[]): string {
   const settings = changes.flatMap(one => (one.kind === 'setting' ? [`${one.name} = ${one.value}`] : []));
   const written =
-    settings.length === 0 ? [] : [`${piped(settings, SETTINGS_FILE, true)} && sudo sysctl -p ${SETTINGS_FILE}`, ' && '];
+    settings.length === 0 ? [] : [`${added(settings, SETTINGS_FILE)} && sudo sysctl -p ${SETTINGS_FILE}`, ' && '];
   const others = changes.flatMap(one => {
     if (one.kind === 'setting') return [];
-    if ('lines' in one) return [piped(one.lines, one.path, one.kind === 'add'), ' && '];
+    if ('lines' in one) return [(one.kind === 'add' ? added : replaced)(one.lines, one.path), ' && '];
     return [`sudo ${one.words.map(word).join(' ')}`, one.kind === 'try' ? '; ' : ' && '];
   });
   return [...written, ...others].slice(0, -1).join('');
 }
 
-const piped = (lines: readonly string[], path: string, adds: boolean): string =>
-  `echo ${quote(lines.join('\n'))} | sudo tee ${adds ? '-a ' : ''}${word(path)}`;
+const replaced = (lines: readonly string[], path: string): string =>
+  `echo ${quote(lines.join('\n'))} | sudo tee ${word(path)}`;
+
+/** The empty word ends a last line that has no line break. */
+const added = (lines: readonly string[], path: string): string =>
+  `printf '%s\\n' ${['', ...lines].map(quote).join(' ')} | sudo tee -a ${word(path)}`;
 
 const word = (text: string): string => (/^[\w@%+=:,./-]+$/.test(text) ? text : quote(text));
 

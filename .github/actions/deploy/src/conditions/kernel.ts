@@ -5,6 +5,9 @@ import { byHand, type Fix, run, safeFix } from './fix.ts';
 export const writeSetting = (name: string, value: string | number): Fix =>
   safeFix(`Set ${name}, also for the time after a reboot`, [{ kind: 'setting', name, value: String(value) }]);
 
+/** The command that prints a setting, for `asks`. */
+export const readSetting = (name: string): string => `value /proc/sys/${name.replaceAll('.', '/')}`;
+
 export const HUGE_PAGES = '/sys/kernel/mm/transparent_hugepage/enabled';
 /** systemd writes what stands there at each boot. */
 const AT_BOOT = '/etc/tmpfiles.d/starrocks.conf';
@@ -16,7 +19,7 @@ function setting(sysctl: string, on: Condition['on'], [least, most]: Range, why:
   const fact = (sysctl.split('.').at(-1) ?? '').replace('-', '_');
   return asking({
     ...{ name: sysctl, on, before: null, refuses: null, why },
-    asks: { [fact]: `value /proc/sys/${sysctl.replaceAll('.', '/')}` },
+    asks: { [fact]: readSetting(sysctl) },
     wrong: count(
       fact,
       (value, { host }) => (value < least || value > most) && `${sysctl} is ${value} on ${host.address}, not ${least}.`,
@@ -42,6 +45,8 @@ export const kernel: readonly Condition[] = [
       const fix = safeFix('Switch swap off, also in /etc/fstab', [
         run('swapoff', '-a'),
         run('sed', '-i', '/^[^#].*[[:blank:]]swap[[:blank:]]/s/^/#/', '/etc/fstab'),
+        // systemd also finds swap by itself: zram, and partitions of that type once /etc/fstab names none.
+        { kind: 'try', words: ['systemctl', 'mask', 'swap.target'] },
       ]);
       // Switching swap off moves its pages into memory, which may be too small for them.
       return answer?.machine['swap_used_kib'] === '0' ? fix : byHand(fix);

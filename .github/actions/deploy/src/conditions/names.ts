@@ -1,6 +1,7 @@
 import { inOrder, isName } from '#compiler/contract/address.ts';
 import { asking, type Examined } from './condition.ts';
 import { safeFix } from './fix.ts';
+import { addToHosts, HOSTS_TEMPLATE } from './next-boot.ts';
 
 /** The answers that one machine gets when it looks up a name. */
 export interface KnownName {
@@ -70,11 +71,12 @@ export const NAMES = asking({
   asks: { known_names: 'known_names "$3"' },
   wrong: (_, examined) => lackOf(factsOf(examined), examined)?.says ?? false,
   why: 'The nodes of this cluster find each other by the names of their machines, and by the names of their addresses.',
+  fixAsks: HOSTS_TEMPLATE,
   fix: examined => {
     const { lines = [] } = lackOf(factsOf(examined), examined) ?? {};
     return safeFix(
       'On every machine, write a line `ADDRESS NAME` for each machine into /etc/hosts, above all others with that address, or correct the name server',
-      lines.length === 0 ? [] : [{ kind: 'add', path: '/etc/hosts', lines }],
+      addToHosts(examined, lines),
     );
   },
 });

@@ -5,6 +5,7 @@ import { portsOfHost } from '../world/place.ts';
 import { asking, type Condition, type Examined } from './condition.ts';
 import { byHand, type Change, fixText, run, safeFix } from './fix.ts';
 import { addressesOf } from './names.ts';
+import { addToHosts, HOSTS_TEMPLATE } from './next-boot.ts';
 import { FREE_ADDRESS, REACHES, SCRAPES, SENDS } from './ways.ts';
 
 /** Opens the ports of this machine to the other machines of the cluster, and to nobody else. */
@@ -62,10 +63,12 @@ export const REVERSE_LOOKUP = asking({
     !isName(host.address) &&
     `A look-up of the name of ${host.address} there does not answer within 4 s.`,
   why: 'An FE looks up the name of its own address when it starts, and waits minutes for the answer.',
-  fix: ({ host: { address } }) =>
-    safeFix('Add the address with a name to /etc/hosts on that machine, or fix its resolver', [
-      { kind: 'add', path: '/etc/hosts', lines: [`${address} ${nameFor(address)}`] },
-    ]),
+  fixAsks: HOSTS_TEMPLATE,
+  fix: examined =>
+    safeFix(
+      'Add the address with a name to /etc/hosts on that machine, or fix its resolver',
+      addToHosts(examined, [`${examined.host.address} ${nameFor(examined.host.address)}`]),
+    ),
 });
 
 /** A fact that only the other machines can tell: `yes` if one of them does not reach this one, `no` if all do. */

@@ -2,7 +2,7 @@ import type { BeService, ClusterJson, FeService, ToolService } from '#compiler/c
 import { containersOf, openedPorts, portsOfHost } from '../world/place.ts';
 import type { HostWorld, Listener } from '../world/world.ts';
 import { asking, type Condition, type Examined } from './condition.ts';
-import { writeSetting } from './kernel.ts';
+import { readSetting, writeSetting } from './kernel.ts';
 
 /** Whether nothing of this cluster was ever started on the machine, so that `npm run ports` may give it other ports. */
 export const isNew = ({ marker, containers, by_hand }: HostWorld, { cluster }: ClusterJson): boolean =>
@@ -80,8 +80,8 @@ export const ports: readonly Condition[] = [
   asking({
     ...{ name: 'ports are not given to clients', on: 'all', before: 'add', refuses: null },
     asks: {
-      client_ports: 'value /proc/sys/net/ipv4/ip_local_port_range',
-      reserved_ports: 'value /proc/sys/net/ipv4/ip_local_reserved_ports',
+      client_ports: readSetting('net.ipv4.ip_local_port_range'),
+      reserved_ports: readSetting('net.ipv4.ip_local_reserved_ports'),
     },
     wrong: ({ client_ports: range, reserved_ports: reserved }, examined) => {
       const given = portsOfClients(examined, range, reserved).join(', ');

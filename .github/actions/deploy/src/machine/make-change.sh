@@ -23,7 +23,12 @@ change() {
   case $kind in
     setting) setting "$@" ;;
     write) shift && printf '%s\n' "$@" | tee "$target" ;;
-    add) shift && printf '%s\n' "$@" | tee -a "$target" ;;
+    add)
+      shift
+      # The empty word ends a last line that has no line break.
+      [ -z "$(tail -c 1 "$target" 2>/dev/null)" ] || set -- '' "$@"
+      printf '%s\n' "$@" | tee -a "$target"
+      ;;
     run)
       # A new machine often updates itself in its first minutes.
       [ "$target" != apt-get ] || { shift && set -- apt-get -o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confold "$@"; }

@@ -11,6 +11,8 @@ LC_ALL=C
 export LC_ALL
 PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 exec </dev/null
+# Tests set it, and play a machine below that folder.
+top=${MACHINE_ROOT:-}
 
 # The end of a log matters most, and the limit protects the memory of the runner.
 put() { printf '\n%s %s\n' "$1" "$(tail -c 200000 | base64 -w 0)"; }
@@ -268,6 +270,51 @@ free_for_docker() {
 options_of() {
   at=$(timeout 5 df -aP "$(existing "$1")" 2>/dev/null | awk 'NR == 2 { print $6 }')
   awk -v at="$at" '$2 == at { found = $4 } END { print found }' /proc/mounts
+}
+
+# --- what the next boot does
+
+# late_settings FILE: prints `NAME=VALUE=FILE;` for each setting of the kernel that a file sets after this one. The files count
+# in the order of their names, and of two with one name only the one in the first folder (sysctl.d(5)).
+late_settings() {
+  for one in /etc /run /usr/local/lib /usr/lib; do printf '%s\n' "$top$one"/sysctl.d/*.conf; done |
+    awk -F / -v ours="${1##*/}" '$NF > ours && !seen[$NF]++ { print $NF "/" $0 }' | sort -t / -k 1,1 | cut -d / -f 2- |
+    awk -v top="$top" '
+      {
+        while ((getline line < $0) > 0) {
+          if (line !~ /^[ \t]*-?[a-z][^=;]*=[^=;]*$/) continue
+          sub(/^[ \t]*-?/, "", line); sub(/[ \t]*=[ \t]*/, "=", line); sub(/[ \t\r]*$/, "", line)
+          split(line, part, "="); gsub("/", ".", part[1])
+          if (!(part[1] in last)) order[++count] = part[1]
+          last[part[1]] = part[2] "=" substr($0, length(top) + 1)
+        }
+      }
+      END { for (i = 1; i <= count; i++) printf "%s=%s;", order[i], last[order[i]] }'
+}
+
+# cloud-init says in /etc/hosts that it writes this file at each boot, and from which template.
+is_rewritten() { grep -qs '^#.*manage_etc_hosts' "$top/etc/hosts"; }
+
+hosts_template() {
+  is_rewritten || return 0
+  path=$(sed -n 's|^#.*\(/etc/cloud/templates/hosts[.a-z]*[.]tmpl\).*|\1|p' "$top/etc/hosts" | head -n 1)
+  [ ! -f "$top$path" ] || echo "$path"
+}
+
+# passing_lines NAMES: prints `LINE;` for each line of /etc/hosts that the next boot removes, if it has one of these names or
+# one that a fix gave to an address
+passing_lines() {
+  is_rewritten || return 0
+  path=$(hosts_template)
+  awk -v names=" $1 " -v template="${path:+$top$path}" '
+    BEGIN {
+      while (template != "" && (getline < template) > 0) for (i = 2; i <= NF && $1 !~ /^#/; i++) stays[$1, $i] = 1
+    }
+    { sub(/[#;].*/, ""); $1 = $1 }
+    $1 !~ /^127[.]0[.][01][.]1$/ {
+      for (i = 2; i <= NF; i++)
+        if ((index(names, " " $i " ") || $i ~ /^starrocks-[0-9a-f-]+$/) && !(($1, $i) in stays)) { printf "%s;", $0; next }
+    }' "$top/etc/hosts"
 }
 
 machine() { # ADDRESS FOLDER FACTS NAMES

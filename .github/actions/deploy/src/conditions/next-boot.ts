@@ -1,0 +1,78 @@
+import { asking, type Condition, type Examined, judge } from './condition.ts';
+import { type Change, SETTINGS_FILE, safeFix } from './fix.ts';
+import { kernel, readSetting } from './kernel.ts';
+import { ports } from './ports.ts';
+
+/** A setting of the kernel, with the value that it gets at boot from a file which is read after ours. */
+interface LateSetting {
+  readonly name: string;
+  readonly value: string;
+  readonly file: string;
+}
+
+/** Reads `NAME=VALUE=FILE;`, as `late_settings` in probe.sh prints it. */
+const lateSettings = (said: string): LateSetting[] =>
+  [...said.matchAll(/([^=;]+)=([^=;]*)=([^;]+);/g)].map(([, name = '', value = '', file = '']) => ({
+    name,
+    value,
+    file,
+  }));
+
+/** Whether a condition that holds now would not hold with that value. */
+function breaks({ name, value }: LateSetting, examined: Examined): boolean {
+  const { machine = {}, reach = {} } = examined.answer ?? {};
+  return [...kernel, ...ports].some(condition => {
+    const [fact] = Object.entries(condition.asks ?? {}).find(([, command]) => command === readSetting(name)) ?? [];
+    if (fact === undefined) return false;
+    const booted = { ...examined, answer: { machine: { ...machine, [fact]: value }, reach } };
+    return judge(condition, examined)?.level === 'ok' && judge(condition, booted)?.level === 'warn';
+  });
+}
+
+const SETTINGS_STAY = asking({
+  ...{ name: 'settings outlast the next boot', on: 'all', before: 'add', refuses: null },
+  asks: { late_settings: `late_settings ${SETTINGS_FILE}` },
+  wrong: ({ late_settings }, examined) => {
+    const undone = lateSettings(late_settings)
+      .filter(one => breaks(one, examined))
+      .map(({ name, value, file }) => `${file} sets ${name} to ${value}`);
+    return undone.length > 0 && `At the next boot of ${examined.host.address}, ${undone.join(', and ')}.`;
+  },
+  why: `Linux reads such a file after ${SETTINGS_FILE}, so its value counts.`,
+  // Somebody has written that value for a reason, perhaps for another program.
+  fix: { todo: 'Remove the setting from that file, or from the tool that writes it', command: '' },
+});
+
+/** The fact that `addToHosts` reads. */
+export const HOSTS_TEMPLATE = { hosts_template: 'hosts_template' } as const;
+
+function addToTemplate({ answer }: Examined, lines: readonly string[]): Change[] {
+  const path = answer?.machine['hosts_template'] ?? '';
+  return path.startsWith('/') ? [{ kind: 'add', path, lines }] : [];
+}
+
+/** Returns what adds these lines to /etc/hosts for good: cloud-init may make that file from a template at each boot. */
+export const addToHosts = (examined: Examined, lines: readonly string[]): Change[] =>
+  lines.length === 0 ? [] : [{ kind: 'add', path: '/etc/hosts', lines }, ...addToTemplate(examined, lines)];
+
+const passingLines = (said = ''): string[] => said.split(';').filter(line => line !== '');
+
+const NAMES_STAY = asking({
+  ...{ name: 'names outlast the next boot', on: 'all', before: 'reboot', refuses: null },
+  asks: { passing_lines: 'passing_lines "$3"' },
+  wrong: ({ passing_lines }, { host }) => {
+    const names = passingLines(passing_lines).map(line => line.split(' ')[1]);
+    const seen = `At the next boot of ${host.address}, cloud-init writes /etc/hosts anew, without ${names.join(', ')}.`;
+    return names.length > 0 && seen;
+  },
+  why: 'The nodes there look up these names.',
+  fixAsks: HOSTS_TEMPLATE,
+  fix: examined =>
+    safeFix(
+      "Write their lines also into cloud-init's template of /etc/hosts, in /etc/cloud/templates",
+      addToTemplate(examined, passingLines(examined.answer?.machine['passing_lines'])),
+    ),
+});
+
+/** Something is right now, and the next boot would undo it. */
+export const nextBoot: readonly Condition[] = [SETTINGS_STAY, NAMES_STAY];
