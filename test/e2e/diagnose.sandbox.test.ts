@@ -109,7 +109,7 @@ const troubles: readonly Trouble[] = [
       await vi.waitUntil(() => containers.every(one => one.health === 'healthy'), { timeout: 30_000, interval: 100 });
       for (const { pid } of containers) process.kill(-pid, 'SIGSTOP');
     },
-    ['D_UNKNOWN'],
+    ['D_SLOW'],
   ],
 ];
 

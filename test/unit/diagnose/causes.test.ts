@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { causes } from '#deploy/diagnose/causes.ts';
 import { diagnose } from '#deploy/diagnose/diagnose.ts';
+import { slowAnswer } from '#deploy/world/slow-answer.ts';
 import type { FrontendRow, HostWorld } from '#deploy/world/world.ts';
 import { known, unknown } from '#deploy/world/world.ts';
 import { cluster, deployed, emptyMachine, withMachine } from '../plan/worlds.ts';
@@ -354,6 +355,7 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     'D_LOST_LEADERSHIP',
     /LEADER to UNKNOWN/,
   ],
+  ['no answer in time', FE, { row: { alive: true }, answer: slowAnswer(20_000) }, 'D_SLOW', /^no answer within 20 s$/],
   ['a name server that does not answer', FE, { facts: { reverse_lookup: 'hangs' } }, 'D_REVERSE_LOOKUP', /10\.0\.0\.2/],
   [
     'a port that a firewall drops',

@@ -24,6 +24,8 @@ export interface Sickness {
   readonly end?: Partial<ProbeAnswer['containers'][string]>;
   /** What machines found on their ways: `from>address:port`. */
   readonly reach?: Readonly<Record<string, Reach>>;
+  /** What the node itself says; a closed port if nothing is given. */
+  readonly answer?: World['answers'][string];
   /** Why the cluster brings no rows. */
   readonly silence?: string;
 }
@@ -54,7 +56,7 @@ export function worldWith(key: string, sickness: Sickness): World {
   return {
     ...world,
     cluster: silence === undefined ? known({ ...rows, frontends, backends }) : unknown(silence),
-    answers: { ...world.answers, [key]: known(false) },
+    answers: { ...world.answers, [key]: sickness.answer ?? known(false) },
   };
 }
 

@@ -59,15 +59,15 @@ test('StarRocks without containers is not taken over, but the way is said', () =
 `);
 });
 
-test('without a majority, an FE that does not answer is down, whatever the asked one remembers', () => {
+test('without a majority, an FE that does not answer is unknown, whatever the asked one remembers', () => {
   const silent = unknown('10.0.0.12:9030 cannot be reached');
   const { fe_settings } = cluster(3);
   const seen = cluster(3, { led: false, fe_settings: { ...fe_settings, '10.0.0.12': silent, '10.0.0.13': silent } });
   const text = page(assess(seen, { '10.0.0.12': unknown('no route to host') }), 'never');
-  expect(text).toMatch(/^10\.0\.0\.12 +down +down /m);
+  expect(text).toMatch(/^10\.0\.0\.12 +unknown +unknown .+ not known: no answer$/m);
   // Its machine may still run the BE.
-  expect(text).toMatch(/^10\.0\.0\.13 +down +1 /m);
-  expect(text).toContain('✗ The FE on 10.0.0.13 is down');
+  expect(text).toMatch(/^10\.0\.0\.13 +unknown +1 /m);
+  expect(text).toContain('✗ The FE on 10.0.0.13 does not answer.');
 });
 
 test('thirty machines that are alike take a line for each kind', () => {

@@ -59,7 +59,7 @@ function withColumns(world: World): World {
 }
 
 /** As a run makes its report, without machines. */
-function reportOf(mode: Verb, head: ClusterJson, met: World, silent: readonly string[] = []): RunReport {
+export function reportOf(mode: Verb, head: ClusterJson, met: World, silent: readonly string[] = []): RunReport {
   const world = withColumns(met);
   const unreached = new Map(
     silent.map(host => [
@@ -102,7 +102,7 @@ function reportOf(mode: Verb, head: ClusterJson, met: World, silent: readonly st
 }
 
 /** Nobody can ask the nodes of a machine that is not reached. */
-const unasked = (world: World, addresses: readonly string[]): World => ({
+export const unasked = (world: World, addresses: readonly string[]): World => ({
   ...world,
   answers: Object.fromEntries(
     Object.entries(world.answers).filter(([node]) => !addresses.some(address => node.startsWith(`${address}/`))),

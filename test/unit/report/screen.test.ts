@@ -61,12 +61,12 @@ it('the cause of dead nodes is told once, with the machine', () => {
   expect(text).not.toContain('diagnose');
 });
 
-it('without a majority, machines that are not reached are counted and shown as down', () => {
+it('without a majority, machines that are not reached are counted, and their state is unknown', () => {
   expect(shown('no majority')).toMatch(
-    /^analytics: no FE leads\. 1 of 3 FEs and 1 of 3 BEs run, none on 10\.0\.0\.12–13\.\n/,
+    /^analytics: no FE leads\. 1 of 3 FEs and 1 of 3 BEs answer, none on 10\.0\.0\.12–13\.\n/,
   );
   for (const host of ['12', '13'])
-    expect(shown('no majority')).toMatch(new RegExp(`^10\\.0\\.0\\.${host} +down +down`, 'm'));
+    expect(shown('no majority')).toMatch(new RegExp(`^10\\.0\\.0\\.${host} +unknown +unknown`, 'm'));
   expect(shown('no majority')).toMatch(/^10\.0\.0\.11 +follower +1 .+no FE leads even now$/m);
   expect(shown('no majority').match(/^✗ .*/gm)).toHaveLength(2);
   expect(shown('no majority')).not.toMatch(/^10\.0\.0\.1[23] +follower/m);

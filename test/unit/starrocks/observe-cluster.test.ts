@@ -2,6 +2,9 @@ import { createServer, type Server } from 'node:http';
 import { Duplex } from 'node:stream';
 import { afterEach, expect, test } from 'vitest';
 import { type Ask, observeCluster, probe } from '#deploy/starrocks/cluster-state.ts';
+import { LiveCluster } from '#deploy/starrocks/live-cluster.ts';
+import { slowAnswer } from '#deploy/world/slow-answer.ts';
+import { cluster, deployed, withBackends } from '../plan/worlds.ts';
 import { type Answer, dial, type FakeFe, fakeFe } from './fake-fe.ts';
 import { transcript } from './transcript.ts';
 
@@ -115,7 +118,7 @@ test('a way to the machine that hangs is bounded, and what comes late is closed'
   let arrive: (stream: Duplex) => void = () => undefined;
   const forward = () => new Promise<Duplex>(resolve => (arrive = resolve));
   const answer = await probe('be', to('10.88.0.11', forward), 8040, { ...options, timeoutMs: 50 });
-  expect(answer).toEqual({ known: true, value: false });
+  expect(answer).toEqual(slowAnswer(50));
   const late = new Duplex({ read: () => undefined, write: (_c, _e, done) => done() });
   arrive(late);
   await expect.poll(() => late.destroyed).toBe(true);
@@ -154,7 +157,7 @@ test('a leader that was cut off is not believed while the others still elect ano
   expect(await observeCluster([former, ...hanging], { ...options, timeoutMs: 500 })).toEqual({
     known: false,
     reason: expect.stringContaining(
-      '10.88.0.11: 10.88.0.12 and 10.88.0.13 do not follow the leader that it shows; 10.88.0.12: no answer within',
+      '10.88.0.11: 10.88.0.12 and 10.88.0.13 did not confirm the leader that it shows; 10.88.0.12: no answer within',
     ),
   });
 });
@@ -237,14 +240,29 @@ test('an FE that refuses the password is there all the same', async () => {
   expect(await probe('fe', ask('10.88.0.12', one), 9030, options)).toEqual({ known: true, value: true });
 });
 
-test('a closed port and silence are a no', async () => {
-  const silent = await fe(() => 'hang');
+test('a closed port is a no', async () => {
   expect(await probe('fe', refused, 9030, options)).toEqual({ known: true, value: false });
   expect(await probe('be', refused, 8040, options)).toEqual({ known: true, value: false });
-  expect(await probe('fe', ask('10.88.0.12', silent), 9030, { ...options, timeoutMs: 50 })).toEqual({
-    known: true,
-    value: false,
-  });
+});
+
+test('no answer in time is not a no, whether the login hangs or the statement', async () => {
+  const frozen = to('10.88.0.12', async () => new Duplex({ read: () => undefined, write: (_c, _e, done) => done() }));
+  for (const one of [frozen, ask('10.88.0.12', await fe(() => 'hang'))])
+    expect(await probe('fe', one, 9030, { ...options, timeoutMs: 50 })).toEqual(slowAnswer(50));
+});
+
+test('tables are asked of an FE that answers, and of none while the query could hang on a silent BE', async () => {
+  const desired = cluster([{}, {}, {}]);
+  const [first, second] = [await fe(() => []), await fe(() => [])];
+  const ways = { ask: (at: string) => ask(at, at === '10.0.0.1' ? first : second), lookUp: async () => undefined };
+  const live = new LiveCluster(desired, ways, options, undefined);
+  const whole = deployed(desired);
+  const slow = { '10.0.0.1/starrocks-fe': slowAnswer(50), '10.0.0.3/starrocks-be': slowAnswer(50) };
+  const world = { ...whole, answers: { ...whole.answers, ...slow } };
+  expect(await live.thinTables(world)).toEqual({ known: false, reason: '10.0.0.3/starrocks-be does not answer' });
+  expect(second.statements).toEqual([]);
+  expect(await live.thinTables(withBackends(world, '10.0.0.3', { alive: false }))).toMatchObject({ known: true });
+  expect([first.statements.length, second.statements.length]).toEqual([0, 1]);
 });
 
 test('a broken way to the machine says nothing about the node', async () => {

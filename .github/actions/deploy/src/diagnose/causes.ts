@@ -30,6 +30,7 @@ import {
   rowsOfAnother,
   type Sign,
   shutRoutes,
+  slow,
   stopped,
   takenPort,
   thrownIn,
@@ -350,6 +351,12 @@ export const causes: readonly Cause[] = [
     recognise: crashes,
     cause: 'The process exits soon after each start.',
     todo: 'Read its log (`logs`): the first ERROR before the end is the reason.',
+  },
+  {
+    code: 'D_SLOW',
+    recognise: slow,
+    cause: 'The node did not answer in time: it is busy, waits for a machine that is off, or hangs.',
+    todo: 'Look again in a minute. If it stays silent, read its `logs`, and restart it.',
   },
   {
     code: 'D_STOPPED',

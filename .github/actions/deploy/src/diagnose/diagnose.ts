@@ -86,6 +86,7 @@ const VAGUE: ReadonlySet<Diagnosis['code']> = new Set([
   'D_UNKNOWN',
   'D_CRASHES',
   'D_NOT_LISTENING',
+  'D_SLOW',
   'D_STARTING',
   'D_STOPPED',
 ]);

@@ -5,6 +5,7 @@ import { isShut, wayText } from '../conditions/ways.ts';
 import { majority } from '../world/gates.ts';
 import { openedPorts } from '../world/place.ts';
 import { type FeNode, neverRan, running } from '../world/situation.ts';
+import { isSlow } from '../world/slow-answer.ts';
 import { type Evidence, examinedOf } from './evidence.ts';
 import { endedNormally, firstError } from './excerpt.ts';
 import { lineWith } from './log-lines.ts';
@@ -209,6 +210,11 @@ export function notListening({ error, node, routes }: Evidence): string | null {
   const refused = routes.find(route => route.to === node.host.address && route.found === 'refused');
   if (refused !== undefined) return `${hostPort(refused.to, refused.port)} (${refused.name}) refuses ${refused.from}`;
   return /Connection refused/i.test(error) ? `ErrMsg: ${error}` : null;
+}
+
+export function slow({ v, node }: Evidence): string | null {
+  const answer = v.world.answers[node.key];
+  return isSlow(answer) ? answer.reason : null;
 }
 
 /** Docker restarts a container that exits by itself, so somebody must have stopped this one. */

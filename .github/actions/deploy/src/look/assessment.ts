@@ -4,6 +4,7 @@ import type { MachineState } from '../report/machine-table.ts';
 import type { ClusterSeen } from '../starrocks/cluster-seen.ts';
 import { bringOver } from './bring-over.ts';
 import { type Finding, findings, releasesOf, worstFirst } from './findings.ts';
+import type { Members, Row } from './machine.ts';
 import { machineFindings } from './machine-findings.ts';
 import { machineStates } from './machine-states.ts';
 import { nextRelease } from './next-release.ts';
@@ -42,15 +43,22 @@ export function assess(rows: ClusterSeen, machines: MachinesSeen = {}): Assessme
  * Without a leader, the rows are what the asked FE remembers: dead nodes count as alive there. So only an FE that answers
  * itself is alive, and no BE is where neither the FE nor the machine answers.
  */
-function asTheyAnswer(seen: ClusterSeen, machines: MachinesSeen): ClusterSeen {
+function asTheyAnswer(seen: ClusterSeen, machines: MachinesSeen): ClusterSeen & Members {
   const { led, fe_settings, frontends, backends, compute_nodes } = seen;
   if (led || Object.values(fe_settings).every(({ known }) => !known)) return seen;
   const isSilent = (host: string): boolean => fe_settings[host]?.known === false;
   const isGone = (host: string): boolean => isSilent(host) && machines[host]?.known === false;
+  const silent = new Set<Row>();
+  const silenced = <R extends Row>(row: R): R => {
+    const shown = { ...row, alive: false };
+    if (row.alive) silent.add(shown);
+    return shown;
+  };
   return {
     ...seen,
-    frontends: frontends.map(row => ({ ...row, alive: row.alive && !isSilent(row.host) })),
-    backends: backends.map(row => ({ ...row, alive: row.alive && !isGone(row.host) })),
-    compute_nodes: compute_nodes.map(row => ({ ...row, alive: row.alive && !isGone(row.host) })),
+    frontends: frontends.map(row => (isSilent(row.host) ? silenced(row) : row)),
+    backends: backends.map(row => (isGone(row.host) ? silenced(row) : row)),
+    compute_nodes: compute_nodes.map(row => (isGone(row.host) ? silenced(row) : row)),
+    silent,
   };
 }

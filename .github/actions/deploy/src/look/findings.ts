@@ -5,6 +5,7 @@ import { addressRange } from '../report/address-range.ts';
 import type { ClusterSeen, Settings, StorageDisk } from '../starrocks/cluster-seen.ts';
 import { bytes } from '../world/gates.ts';
 import { placeOf } from '../world/row.ts';
+import { type Members, stateOf } from './machine.ts';
 import { differingSettings, type SettingDiffers, worded } from './settings-differ.ts';
 
 /** Something that a person should know. */
@@ -27,7 +28,7 @@ export const worstFirst = (all: readonly Finding[]): Finding[] => [
 ];
 
 /** Returns everything that is wrong or risky in what StarRocks says. */
-export const findings = (seen: ClusterSeen): Finding[] =>
+export const findings = (seen: ClusterSeen & Members): Finding[] =>
   worstFirst([
     ...dead(seen),
     ...quorum(seen),
@@ -39,7 +40,8 @@ export const findings = (seen: ClusterSeen): Finding[] =>
     ...login(seen),
   ]);
 
-function dead({ led, frontends, backends, compute_nodes }: ClusterSeen): Finding[] {
+function dead(seen: Members): Finding[] {
+  const { led, frontends, backends, compute_nodes } = seen;
   const leaderless = led
     ? []
     : [
@@ -50,15 +52,22 @@ function dead({ led, frontends, backends, compute_nodes }: ClusterSeen): Finding
         ),
       ];
   const nodes = [
-    ...frontends.map(row => ({ ...row, kind: 'FE', code: 'fe-down' })),
-    ...backends.map(row => ({ ...row, kind: 'BE', code: 'be-down' })),
-    ...compute_nodes.map(row => ({ ...row, kind: 'CN', code: 'cn-down', last_heartbeat: null })),
+    ...frontends.map(row => ({ ...row, state: stateOf(row, seen), kind: 'FE', code: 'fe-down' })),
+    ...backends.map(row => ({ ...row, state: stateOf(row, seen), kind: 'BE', code: 'be-down' })),
+    ...compute_nodes.map(row => ({
+      ...row,
+      state: stateOf(row, seen),
+      kind: 'CN',
+      code: 'cn-down',
+      last_heartbeat: null,
+    })),
   ];
   return [
     ...leaderless,
     ...nodes
       .filter(({ alive }) => !alive)
-      .map(({ kind, code, host, last_heartbeat, err_msg }) => {
+      .map(({ state, kind, code, host, last_heartbeat, err_msg }) => {
+        if (state === 'unknown') return bad(code, `The ${kind} on ${host} does not answer.`);
         const since = last_heartbeat === null ? '' : `, last seen ${last_heartbeat} UTC`;
         // An FE's message is of no use: 3.3 says `Cannot invoke "String.length()" because "s" is null`.
         const why = kind === 'FE' || err_msg === '' ? '' : `: ${err_msg.trim().replace(/\.+$/, '')}`;

@@ -1,7 +1,7 @@
 import { plural } from '#compiler/diagnostics/counted.ts';
-import type { Loss, Severity } from '../report/machine-table.ts';
+import { isLeaderUnknown, type Loss, type Severity } from '../report/machine-table.ts';
 import { majority } from '../world/gates.ts';
-import type { Machine, Members } from './machine.ts';
+import { type Machine, type Members, stateOf } from './machine.ts';
 
 const ORDER: readonly Severity[] = ['outage', 'loads', 'unknown', 'pause', 'none'];
 
@@ -12,14 +12,17 @@ export function lossOf(machine: Machine, seen: Members): Loss {
     ...machine.backends,
     ...machine.compute_nodes,
   ];
-  if (nodes.every(({ alive }) => !alive)) return { severity: 'none', why: 'it is down already' };
+  if (nodes.every(row => stateOf(row, seen) === 'down')) return { severity: 'none', why: 'it is down already' };
+  if (nodes.every(({ alive }) => !alive)) return { severity: 'unknown', why: 'not known: no answer' };
+  if (isLeaderUnknown(seen.frontends.map(row => stateOf(row, seen))))
+    return { severity: 'unknown', why: 'not known: no FE answers' };
+  if (!seen.led) return { severity: 'outage', why: 'no FE leads even now' };
   const all = [...lossOfFrontend(machine, seen), ...lossOfNodes(machine, seen)];
   const [worst] = all.sort((a, b) => ORDER.indexOf(a.severity) - ORDER.indexOf(b.severity));
   return worst ?? { severity: 'none', why: 'nothing stops' };
 }
 
-function lossOfFrontend({ frontend }: Machine, { frontends, led }: Members): Loss[] {
-  if (!led) return [{ severity: 'outage', why: 'no FE leads even now' }];
+function lossOfFrontend({ frontend }: Machine, { frontends }: Members): Loss[] {
   // Observers do not vote, and an FE that has never joined does not count (seen on a real FE).
   const voters = frontends.filter(({ role, join }) => role !== 'OBSERVER' && join);
   const isVoter = frontend !== null && voters.includes(frontend);

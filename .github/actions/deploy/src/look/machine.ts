@@ -1,9 +1,21 @@
 import { inOrder } from '#compiler/contract/address.ts';
+import type { NodeState } from '../report/machine-table.ts';
 import type { ClusterSeen } from '../starrocks/cluster-seen.ts';
 import type { BackendRow, FrontendRow } from '../world/world.ts';
 
 /** The members of a cluster, and what is known of the replicas of its tables. */
-export type Members = Pick<ClusterSeen, 'led' | 'frontends' | 'backends' | 'compute_nodes' | 'tablets' | 'thin_tables'>;
+export interface Members
+  extends Pick<ClusterSeen, 'led' | 'frontends' | 'backends' | 'compute_nodes' | 'tablets' | 'thin_tables'> {
+  /** Nodes that gave no answer in time, and that no leader calls dead. Only those that a leader hears are `alive`. */
+  readonly silent?: ReadonlySet<Row>;
+}
+
+export type Row = FrontendRow | BackendRow;
+
+export function stateOf(row: Row, { silent }: Pick<Members, 'silent'>): NodeState {
+  if (silent?.has(row) === true) return row.alive ? 'slow' : 'unknown';
+  return row.alive ? 'up' : 'down';
+}
 
 /** The nodes with one address. */
 export interface Machine {

@@ -7,7 +7,7 @@ import { wrapped } from './wrapped.ts';
 
 /**
  * The cost of a machine's failure. `outage`: queries fail or may fail, at least for some tables. `loads`: queries go on, and loads
- * into some tables fail. `pause`: the cluster elects a leader first. `unknown`: nobody could look at the tables.
+ * into some tables fail. `pause`: the cluster elects a leader first. `unknown`: this look does not tell.
  */
 export type Severity = 'outage' | 'loads' | 'unknown' | 'pause' | 'none';
 
@@ -17,11 +17,28 @@ export interface Loss {
   readonly why: string;
 }
 
+/** A node that gave no answer in time is `slow` while the leader hears it, and `unknown` if no leader tells of it. */
+export type NodeState = 'up' | 'slow' | 'unknown' | 'down';
+
+/** The BEs or the CNs of a machine. */
+export interface NodeCount {
+  readonly kind: 'BE' | 'CN';
+  readonly count: number;
+  /** Those that run, with the slow ones. */
+  readonly alive: number;
+  /** Absent unless one of them gave no answer in time. */
+  readonly silent?: Extract<NodeState, 'slow' | 'unknown'>;
+}
+
+/** Whether an FE may lead although none has said so: none is known to run, and some may. */
+export const isLeaderUnknown = (frontends: readonly (NodeState | MachineState['fe'])[]): boolean =>
+  frontends.includes('unknown') && frontends.every(state => state === null || state === 'unknown' || state === 'down');
+
 export interface MachineState {
   readonly address: string;
-  readonly fe: 'leader' | 'follower' | 'observer' | 'down' | null;
-  /** BEs and CNs, and how many of them run. */
-  readonly nodes: { readonly kind: 'BE' | 'CN'; readonly count: number; readonly alive: number } | null;
+  readonly fe: 'leader' | 'follower' | 'observer' | Exclude<NodeState, 'up'> | null;
+  /** Its BEs, or else its CNs. */
+  readonly nodes: NodeCount | null;
   /** More than one in the middle of an upgrade. */
   readonly releases: readonly string[];
   /** The fullest disk of its BEs. */
@@ -73,17 +90,21 @@ function cellsOf(group: readonly [MachineState, ...MachineState[]]): string[] {
   const [{ fe, nodes, releases, if_it_fails }] = group;
   const used = group.flatMap(({ disk_percent }) => disk_percent ?? []);
   const percent = used.length === 0 ? '' : `${Math.floor(Math.max(...used))} %`;
-  const count = nodes === null ? '' : `${nodes.count}${nodes.kind === 'CN' ? ' CN' : ''}`;
-  const stopped =
-    nodes === null || nodes.alive === nodes.count ? '' : nodes.count === 1 ? 'down' : `${nodes.alive} of `;
   return [
     fitting(visible(named(group.map(({ address }) => address))), LONGEST_NAME),
     fe ?? '',
-    stopped === 'down' ? 'down' : `${stopped}${count}`,
+    nodes === null ? '' : countText(nodes),
     releases.join(' ') || '?',
     percent,
     visible(if_it_fails.why),
   ];
+}
+
+/** `1`, `1 CN`, `down`, `1 of 2`, `2, slow` */
+function countText({ kind, count, alive, silent }: NodeCount): string {
+  const unit = kind === 'CN' ? ' CN' : '';
+  if (count === 1 && (alive === 0 || silent !== undefined)) return silent ?? 'down';
+  return `${alive === count ? '' : `${alive} of `}${count}${unit}${silent === undefined ? '' : `, ${silent}`}`;
 }
 
 /** `10.0.0.14–20 and 5 more` */

@@ -6,7 +6,7 @@ import { VERBS } from '../verbs.ts';
 import { isLateBackup } from '../verify/backups.ts';
 import { addressAt } from './address-in-text.ts';
 import { addressRange } from './address-range.ts';
-import type { MachineState } from './machine-table.ts';
+import { isLeaderUnknown, type MachineState } from './machine-table.ts';
 import type { HostOutcome, RunOutcome, RunReport } from './run-report.ts';
 
 const hostWords: Record<HostOutcome, string> = {
@@ -85,9 +85,14 @@ export function verdict(report: RunReport): string {
     case 'failed':
       // Why they do not is told with each machine.
       return VERBS[mode].kind === 'observe' && !nodes.allRun
-        ? `${cluster}: ${report.frontends.length === 0 ? 'no FE leads. ' : ''}${nodes.text}`
+        ? `${cluster}: ${leaderless(report)}${nodes.text}`
         : `${failureTitle(report)}: ${because(report, failureTitle(report))}`;
   }
+}
+
+function leaderless({ frontends, machines = [] }: RunReport): string {
+  if (frontends.length > 0) return '';
+  return isLeaderUnknown(machines.map(({ fe }) => fe)) ? 'it is not known whether an FE leads. ' : 'no FE leads. ';
 }
 
 /** Returns `analytics: deploy failed on 10.88.0.12`, without the reason. */
@@ -117,7 +122,7 @@ function nodesOf({ machines, frontends, backends, compute_nodes = [] }: RunRepor
   const kinds =
     machines === undefined
       ? [rows('FE', frontends), rows('BE', backends), rows('CN', compute_nodes)]
-      : [{ kind: 'FE', all: fes.length, alive: fes.filter(({ fe }) => fe !== 'down').length }, own('BE'), own('CN')];
+      : [{ kind: 'FE', all: fes.length, alive: fes.filter(runsFrontend).length }, own('BE'), own('CN')];
   const there = kinds.filter(({ all }) => all > 0);
   const isWhole = there.every(({ all, alive }) => alive === all);
   const texts = there.map(({ kind, all, alive }) => `${isWhole ? '' : `${alive} of `}${plural(all, kind)}`);
@@ -125,11 +130,17 @@ function nodesOf({ machines, frontends, backends, compute_nodes = [] }: RunRepor
   const down = machines?.filter(isDown).map(({ address }) => address) ?? [];
   const where = down.length === 0 || down.length === machines?.length ? '' : `, none on ${addressRange(down)}`;
   const all = texts.join(', ').replace(/, ([^,]*)$/, ' and $1');
-  return { allRun: isWhole, text: `${isWhole ? 'all ' : ''}${all} run${where}.` };
+  const having = (state: 'slow' | 'unknown'): string[] =>
+    machines?.filter(({ fe, nodes }) => fe === state || nodes?.silent === state).map(({ address }) => address) ?? [];
+  // Nodes of which nothing is known may run too.
+  const verb = having('unknown').length > 0 ? 'answer' : 'run';
+  const slow = having('slow').length > 0 ? ` Slow to answer: ${addressRange(having('slow'))}.` : '';
+  return { allRun: isWhole && slow === '', text: `${isWhole ? 'all ' : ''}${all} ${verb}${where}.${slow}` };
 }
 
-const isDown = ({ fe, nodes }: MachineState): boolean =>
-  (fe === null || fe === 'down') && (nodes === null || nodes.alive === 0);
+const runsFrontend = ({ fe }: MachineState): boolean => fe !== null && fe !== 'down' && fe !== 'unknown';
+
+const isDown = (machine: MachineState): boolean => !runsFrontend(machine) && (machine.nodes?.alive ?? 0) === 0;
 
 /** After an observation: says how much a deploy would do. */
 function notDeployed(report: RunReport): string {

@@ -70,7 +70,7 @@ async function carryOut(run: Run): Promise<void> {
   } else {
     learn(state, { problems: machinesOfOthers(desired.cluster, world) });
     if (!isLocked(world)) learn(state, notDeployed(desired.cluster, world, request, state.problems));
-    if (isLed(world)) learn(state, { thin_tables: await machines.live.thinTables() });
+    if (isLed(world)) learn(state, { thin_tables: await machines.live.thinTables(world) });
   }
   const found = verified(options, state);
   if (VERBS[mode].kind === 'change') return learn(state, { findings: found });

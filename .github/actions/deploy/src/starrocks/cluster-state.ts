@@ -6,6 +6,7 @@ import { closedPort } from '../ssh/closed-port.ts';
 import { majority } from '../world/gates.ts';
 import { ROOT } from '../world/place.ts';
 import { isVoter, leaderRow } from '../world/row.ts';
+import { slowAnswer } from '../world/slow-answer.ts';
 import { type ClusterRows, type Known, known, unknown } from '../world/world.ts';
 import type { Sql } from './client.ts';
 import { httpGet } from './http-get.ts';
@@ -91,16 +92,16 @@ async function followed(
     )
   ).flat();
   if (strays.length > 0 && voters.length - strays.length < majority(voters.length)) {
-    throw new SqlFailure('no-leader', `${strays.join(' and ')} do not follow the leader that it shows`);
+    throw new SqlFailure('no-leader', `${strays.join(' and ')} did not confirm the leader that it shows`);
   }
-  const err_msg = 'it answers, but does not follow this leader';
+  const err_msg = 'it answers, but did not confirm this leader';
   return {
     ...rows,
     frontends: rows.frontends.map(row => (strays.includes(row.host) ? { ...row, alive: false, err_msg } : row)),
   };
 }
 
-/** Whether the FE answers and shows another leader, or none. One that does not answer at all may be starting. */
+/** Whether the FE takes a login, and then does not show this leader in time. One that does not answer at all may be starting. */
 async function isStray(fe: Ask, leader: string | null, port: number, options: AskOptions): Promise<boolean> {
   let answers = false;
   const look = async (connect: Connect) => {
@@ -124,7 +125,7 @@ const HEALTH = {
 
 /**
  * Checks whether a node itself answers. FE, and the proxies in front of them: `SELECT 1`. All others: a GET of `HEALTH`. A closed
- * port or silence within the limit gives false; a machine that cannot be reached gives unknown. Says nothing about
+ * port gives false; silence within the limit, or a machine that cannot be reached, gives unknown. Says nothing about
  * quorum: an FE that lost its leader still answers (seen).
  */
 export async function probe(
@@ -143,6 +144,7 @@ export async function probe(
     );
   } catch (error) {
     if (error instanceof NoWay) return unknown(`cannot reach ${hostPort(ask.address, port)}: ${error.message}`);
+    if (error instanceof SqlFailure && error.fault === 'timeout') return slowAnswer(options.timeoutMs);
     return known(false);
   }
 }

@@ -6,10 +6,12 @@ import { closedPort } from '../ssh/closed-port.ts';
 import { isOurs, movingAddress } from '../world/moving-address.ts';
 import { isTool, placesOf, servicesOf } from '../world/place.ts';
 import { asDeclared, asRegistered } from '../world/registered.ts';
+import { holders, lookAt } from '../world/situation.ts';
 import type { Statement } from '../world/sql-operations.ts';
 import { otherCluster } from '../world/strangers.ts';
 import {
   type ClusterRows,
+  doesAnswer,
   isAt,
   type Known,
   known,
@@ -230,10 +232,17 @@ export class LiveCluster {
     return ask === undefined ? new Map() : observeRunningJobs(ask, this.#options);
   }
 
-  /** Finds tables that have one or two replicas, through the first FE that was reached. */
-  async thinTables(): Promise<Known<ThinTables>> {
-    const [ask] = this.frontends();
-    return ask === undefined ? unknown('no FE was reached') : observeThinTables(ask, this.#options);
+  /**
+   * Finds tables that have one or two replicas, through the first FE that answers. A BE runs that query. If the BE is
+   * silent, the query hangs, and the FE that closes its session accepts no others for 40 s (seen).
+   */
+  async thinTables(world: World): Promise<Known<ThinTables>> {
+    const silent = holders(lookAt(this.#desired, world)).find(
+      ({ host, row, answers }) => !host.maintenance && row?.alive === true && answers === null,
+    );
+    if (silent !== undefined) return unknown(`${silent.key} does not answer`);
+    const ask = this.frontends().find(({ address }) => doesAnswer(world.answers, nodeKey(address, 'starrocks-fe')));
+    return ask === undefined ? unknown('no FE answers') : observeThinTables(ask, this.#options);
   }
 
   /** Reads these settings of the BEs that run, through the first FE that was reached. */

@@ -5,6 +5,7 @@ import { fixText } from '../conditions/fix.ts';
 import { computes, declaredPlace, identityOf, servicesOf, shownPorts } from '../world/place.ts';
 import { kindOf, leaderRow, placeOf } from '../world/row.ts';
 import { lookAt, neverRan, roleDiffers, type View } from '../world/situation.ts';
+import { isSlow } from '../world/slow-answer.ts';
 import { isForeign, otherCluster, type Stranger, strangers } from '../world/strangers.ts';
 import {
   type BackendRow,
@@ -82,7 +83,9 @@ const ours = (desired: ClusterJson, { hosts }: World): ClusterJson => ({
 });
 
 /** @param elsewhere machines of other clusters are declared, and may be the reason why there is no leader */
-function withoutLeader({ frontends }: View, reason: string, elsewhere: boolean): Deviation[] {
+function withoutLeader({ frontends, world }: View, reason: string, elsewhere: boolean): Deviation[] {
+  if (frontends.some(({ key }) => isSlow(world.answers[key])))
+    return [finding('unknown', null, "the leader's rows", reason, 'Look again in a minute: FEs are slow to answer.')];
   if (frontends.some(node => !neverRan(node))) {
     const hint = frontends.some(({ machine }) => machine === null)
       ? 'Make every machine reachable, then start the follower FEs that are down: more than half of them must run.'
@@ -330,18 +333,12 @@ function silent(host: CompiledHost, after: World): Deviation[] {
     const node = nodeKey(host.address, name);
     const answer = after.answers[node];
     if (answer === undefined || (answer.known && answer.value)) return [];
-    return answer.known
-      ? [finding('silent', node, 'an answer from the node itself', 'none', ASK)]
-      : [
-          finding(
-            'silent',
-            node,
-            'an answer from the node itself',
-            answer.reason,
-            'Fix the connection to the machine.',
-            'warning',
-          ),
-        ];
+    const expected = 'an answer from the node itself';
+    if (answer.known) return [finding('silent', node, expected, 'none', ASK)];
+    const { reason } = answer;
+    return isSlow(answer)
+      ? [finding('silent', node, expected, reason, ASK)]
+      : [finding('silent', node, expected, reason, 'Fix the connection to the machine.', 'warning')];
   });
 }
 

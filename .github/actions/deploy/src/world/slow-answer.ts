@@ -1,0 +1,16 @@
+import type { Known } from './world.ts';
+
+/**
+ * The node gave no answer within the time limit. That does not show that it is down: while a machine is off, living FEs
+ * accept no session for 40 s (seen). As every unknown, it never permits a stop.
+ */
+type SlowAnswer = Known<never> & { readonly known: false; readonly slow: true };
+
+export const slowAnswer = (limitMs: number): SlowAnswer => ({
+  known: false,
+  reason: `no answer within ${limitMs / 1000} s`,
+  slow: true,
+});
+
+export const isSlow = (answer: Known<unknown> | undefined): answer is SlowAnswer =>
+  answer !== undefined && 'slow' in answer;

@@ -1,0 +1,96 @@
+import { describe, expect, it } from 'vitest';
+import { screen } from '#deploy/report/screen.ts';
+import { slowAnswer } from '#deploy/world/slow-answer.ts';
+import { unknown, type World } from '#deploy/world/world.ts';
+import { cluster, deployed, stopped } from '../plan/worlds.ts';
+import { reportOf, unasked } from './days.ts';
+
+const desired = cluster([{}, {}, {}]);
+const running = deployed(desired);
+const OFF = '10.0.0.3';
+
+const status = (world: World, unreached: readonly string[] = []): string =>
+  screen({ ...reportOf('status', desired, world, unreached), advice: [] }, 'never');
+
+const withoutNodes = (world: World, address: string): World =>
+  stopped(stopped(world, address, 'starrocks-fe'), address, 'starrocks-be');
+
+describe('while one machine is off, and the other FEs accept no session', () => {
+  const off = unasked(withoutNodes(running, OFF), [OFF]);
+  const slow: World = {
+    ...off,
+    hosts: { ...off.hosts, [OFF]: unknown('EHOSTUNREACH') },
+    answers: {
+      ...off.answers,
+      '10.0.0.1/starrocks-fe': slowAnswer(20_000),
+      '10.0.0.2/starrocks-fe': slowAnswer(20_000),
+    },
+  };
+
+  it('the FEs that the leader hears are slow, and not down', () => {
+    expect(status(slow, [OFF])).toMatchInlineSnapshot(`
+      "analytics: 2 of 3 FEs and 2 of 3 BEs run, none on 10.0.0.3. Slow to answer:
+      10.0.0.1–2.
+
+      MACHINE   FE    BE    RELEASE  DISK  IF IT FAILS
+      10.0.0.1  slow  1     3.3.18   41 %  outage: 1 of 3 voting FEs left
+      10.0.0.2  slow  1     3.3.18   41 %  outage: 1 of 3 voting FEs left
+      10.0.0.3  down  down  3.3.18   41 %  it is down already
+
+      ✗ 10.0.0.3: The machine does not answer over SSH: it is down, or its network is.
+        Look at the machine’s console; set \`maintenance: true\` for it while it is
+        away.
+      ✗ 10.0.0.1–2: The node did not answer in time: it is busy, waits for a machine
+        that is off, or hangs.
+        Look again in a minute. If it stays silent, read its \`logs\`, and restart it.
+
+      --details shows every step, machine and row.
+      "
+    `);
+  });
+
+  it('nobody knows whether an FE leads, if none has returned the rows', () => {
+    expect(status({ ...slow, cluster: unknown("no FE returned the leader's rows") }, [OFF])).toMatchInlineSnapshot(`
+      "analytics: it is not known whether an FE leads. 0 of 3 FEs and 2 of 3 BEs
+      answer, none on 10.0.0.3.
+
+      MACHINE   FE       BE       RELEASE  DISK  IF IT FAILS
+      10.0.0.1  unknown  1        ?              not known: no FE answers
+      10.0.0.2  unknown  1        ?              not known: no FE answers
+      10.0.0.3  unknown  unknown  ?              not known: no answer
+
+      ✗ 10.0.0.3: The machine does not answer over SSH: it is down, or its network is.
+        Look at the machine’s console; set \`maintenance: true\` for it while it is
+        away.
+      ✗ 10.0.0.1–2: The node did not answer in time: it is busy, waits for a machine
+        that is off, or hangs.
+        Look again in a minute. If it stays silent, read its \`logs\`, and restart it.
+      ✗ The cluster: expected the leader's rows, found no FE returned the leader's
+        rows.
+        Look again in a minute: FEs are slow to answer.
+
+      --details shows every step, machine and row.
+      "
+    `);
+  });
+});
+
+it('a slow node is an error of a cluster that is whole otherwise', () => {
+  const world = { ...running, answers: { ...running.answers, '10.0.0.2/starrocks-be': slowAnswer(20_000) } };
+  expect(reportOf('status', desired, world).outcome).toBe('failed');
+  expect(status(world)).toMatchInlineSnapshot(`
+    "analytics: all 3 FEs and 3 BEs run. Slow to answer: 10.0.0.2.
+
+    MACHINE   FE        BE    RELEASE  DISK  IF IT FAILS
+    10.0.0.1  leader    1     3.3.18   41 %  2 to 3 s without a leader
+    10.0.0.2  follower  slow  3.3.18   41 %  nothing stops
+    10.0.0.3  follower  1     3.3.18   41 %  nothing stops
+
+    ✗ 10.0.0.2: The node did not answer in time: it is busy, waits for a machine
+      that is off, or hangs.
+      Look again in a minute. If it stays silent, read its \`logs\`, and restart it.
+
+    --details shows every step, machine and row.
+    "
+  `);
+});
