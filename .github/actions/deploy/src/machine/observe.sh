@@ -395,23 +395,24 @@ fact df "$table"
 
 # --- listeners on the wanted ports: address, port, inode, then the processes that hold the sockets. The kernel names them
 # before all other sockets, of which a busy machine has thousands.
-listening=$(awk -v wanted="$ports" '
-  function number(hex,   i, n) { n = 0; for (i = 1; i <= length(hex); i++) n = n * 16 + index("0123456789ABCDEF", substr(hex, i, 1)) - 1; return n }
-  function scan(path,   line, part, at, port) {
-    if ((getline line < path) <= 0) return
-    while ((getline line < path) > 0) {
-      split(line, part)
-      if (part[4] != "0A") break
-      split(part[2], at, ":"); port = number(at[2])
-      if (index(wanted, " " port " ")) print at[1], port, part[10]
+listeners() {
+  awk -v wanted="$ports" '
+    function number(hex,   i, n) { n = 0; for (i = 1; i <= length(hex); i++) n = n * 16 + index("0123456789ABCDEF", substr(hex, i, 1)) - 1; return n }
+    function scan(path,   line, part, at, port) {
+      if ((getline line < path) <= 0) return
+      while ((getline line < path) > 0) {
+        split(line, part)
+        if (part[4] != "0A") break
+        split(part[2], at, ":"); port = number(at[2])
+        if (index(wanted, " " port " ")) print at[1], port, part[10]
+      }
     }
-  }
-  BEGIN { scan("/proc/net/tcp"); scan("/proc/net/tcp6") }
-' 2>/dev/null)
-fact listening "$listening"
+    BEGIN { scan("/proc/net/tcp"); scan("/proc/net/tcp6") }
+  ' 2>/dev/null
+}
 
-# chain(PID) prints three lines: the process and its ancestors, its cgroups, its name. In awk, because a shell reads
-# byte by byte, and would start thousands of programs on a machine with many sockets.
+# chain(PID) returns three lines: the process and its ancestors, its cgroups, its name; nothing if it has ended. In awk,
+# because a shell reads byte by byte, and would start thousands of programs on a machine with many sockets.
 # shellcheck disable=SC2016 # for awk
 chain='
   function parent(pid,   path, line, part, found) {
@@ -427,10 +428,10 @@ chain='
     while ((getline line < path) > 0) groups = groups line " "
     close(path)
     path = "/proc/" pid "/comm"
-    if ((getline line < path) > 0) name = line
+    if ((getline name < path) <= 0) return ""
     close(path)
     for (pid += 0; pid > 1; pid = parent(pid)) all = all (all == "" ? "" : " ") pid
-    print all; print groups; print name
+    return all "\n" groups "\n" name "\n"
   }
 '
 
@@ -439,7 +440,7 @@ holders_of() {
   find /proc/[0-9]*/fd -maxdepth 1 -lname 'socket:*' -printf '%h %l\n' 2>/dev/null |
     awk -v wanted="$*" "$chain"'
       BEGIN { split(wanted, list, " "); for (i in list) inode["socket:[" list[i] "]"] = list[i] }
-      $2 in inode && !told[$0]++ { split($1, at, "/"); print inode[$2]; chain(at[3]) }
+      $2 in inode && !told[$0]++ { split($1, at, "/"); if ((holder = chain(at[3])) != "") printf "%s\n%s", inode[$2], holder }
     '
 }
 
@@ -451,7 +452,8 @@ found_before() {
   [ "$text" = "$listening$line_end" ] && content "$inside/holders"
 }
 
-if [ -n "$listening" ] && ! found_before; then
+# find_holders: sets `text` to the holders of the sockets in `listening`, and `lost` if one of them has none
+find_holders() {
   inodes='' field=0 lost=''
   for one in $listening; do
     field=$((field % 3 + 1))
@@ -462,15 +464,32 @@ if [ -n "$listening" ] && ! found_before; then
   for one in $inodes; do
     case $line_end$text in *"$line_end$one$line_end"*) ;; *) lost=$one ;; esac
   done
+}
+
+while read -r key uid _; do [ "$key" != Uid: ] || break; done </proc/self/status
+
+listening=$(listeners)
+if [ -n "$listening" ] && ! found_before; then
+  find_holders
+  # The holder may have ended meanwhile. A large process even keeps its sockets for seconds after /proc shows none of them.
+  # Only root waits for that, because other users never see most holders.
+  for pause in 0 1 2; do
+    [ -n "$lost" ] || break
+    [ "$pause" = 0 ] || [ "$uid" = 0 ] || break
+    sleep "$pause"
+    listening=$(listeners)
+    find_holders
+  done
   if [ -n "$inside" ] && [ -z "$lost" ]; then
     { printf '' >"$inside/sockets" && printf %s "$text" >"$inside/holders" && printf '%s\n' "$listening" >"$inside/sockets"; } 2>/dev/null
   fi
 fi
+fact listening "$listening"
 [ -z "$listening" ] || fact holders "$text"
 
 # --- StarRocks that runs outside of this tool's containers
 found=$(grep -lE 'com\.starrocks\.StarRocksF[E]|/be/lib/starrocks_b[e]' /proc/[0-9]*/cmdline 2>/dev/null)
-[ -z "$found" ] || fact starrocks "$(printf '%s\n' "$found" | awk -F / "$chain"'{ chain($3) }')$line_end"
+[ -z "$found" ] || fact starrocks "$(printf '%s\n' "$found" | awk -F / "$chain"'{ printf "%s", chain($3) }')$line_end"
 
 # --- the id that the kernel gives to each boot, and the reboot that a run has planned
 first "$dir/state/reboot"
@@ -479,7 +498,6 @@ first "${BOOT_ID_FILE:-/proc/sys/kernel/random/boot_id}"
 fact boot "$line"
 [ -z "$reboot" ] || fact reboot "$reboot $line"
 
-while read -r key uid _; do [ "$key" != Uid: ] || break; done </proc/self/status
 fact uid "$uid"
 read -r _ memory _ </proc/meminfo
 # Whole seconds: the date of uutils prints more digits for %3N than are asked for.
