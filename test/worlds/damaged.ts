@@ -11,6 +11,7 @@ import {
   type FeData,
   type HostWorld,
   known,
+  type LostFolder,
   nodeKey,
   SWITCHES,
   type Switches,
@@ -91,6 +92,10 @@ export function damaged(desired: ClusterJson, truth: Truth, { kind, at }: Damage
     case 'storage-lost':
       return onContainer(truth, at, (world, host, service) =>
         service === 'starrocks-fe' ? world : emptied(world, host, service),
+      );
+    case 'storage-lost-unnoticed':
+      return onContainer(truth, at, (world, host, service) =>
+        onHost(world, host, machine => withoutStorage(machine, service, [{ path: '/storage', unmounted: false }])),
       );
     case 'storage-replaced':
       return onContainer(truth, at, (world, host, service) =>
@@ -243,12 +248,15 @@ const withVacantDisks = (machine: HostWorld): HostWorld => ({
   ),
 });
 
-const withoutStorage = (machine: HostWorld, service: string): HostWorld => {
+const withoutStorage = (machine: HostWorld, service: string, lost?: readonly LostFolder[]): HostWorld => {
   const name = service as ServiceName;
   const data = machine.be[name];
   return data === undefined
     ? machine
-    : { ...machine, be: { ...machine.be, [name]: { ...data, storage: 'empty', cluster_id: null } } };
+    : {
+        ...machine,
+        be: { ...machine.be, [name]: { ...data, storage: 'empty', cluster_id: null, ...(lost && { lost }) } },
+      };
 };
 
 const emptied = (world: World, host: string, service: string): World =>

@@ -21,7 +21,7 @@ const DELIBERATE: ReadonlySet<string> = new Set([
   // Releases that the documentation does not allow after each other, and changes that would mix two releases.
   ...['E_VERSION_PATH', 'E_VERSION_MIXED', 'E_VERSION_AWAY', 'E_VERSION_AND_MORE'],
   // Only a person knows that data may be unavailable, is lost for good, or is elsewhere on purpose.
-  ...['E_OUTAGE', 'E_STORAGE_LOST', 'E_MAJORITY_LOST', 'E_DATA_MOVED'],
+  ...['E_OUTAGE', 'E_STORAGE_LOST', 'E_DISK_LOST', 'E_MAJORITY_LOST', 'E_DATA_MOVED'],
   // Somebody has to mount a disk.
   'E_NOT_MOUNTED',
   // Only a person knows which machine had which address.

@@ -66,6 +66,7 @@ export const DAMAGES = [
   'power-cut',
   'storage-lost',
   'storage-replaced',
+  'storage-lost-unnoticed',
   'container-removed',
   'row-late',
   'silent',

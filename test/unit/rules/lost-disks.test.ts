@@ -1,9 +1,25 @@
 import { describe, expect, it } from 'vitest';
+import { diagnose } from '#deploy/diagnose/diagnose.ts';
 import { makePlan, unfold } from '#deploy/plan/plan.ts';
 import { explore } from '#deploy/prove/explore.ts';
 import { violations } from '#deploy/prove/invariants.ts';
-import { unknown, type World } from '#deploy/world/world.ts';
-import { cluster, deployed, everything, rowsOf, stopped, story, withMachine, withRows } from '../plan/worlds.ts';
+import { lostData } from '#deploy/verify/lost-data.ts';
+import { failures } from '#deploy/world/step.ts';
+import { known, unknown, type World } from '#deploy/world/world.ts';
+import {
+  cluster,
+  deployed,
+  everything,
+  meets,
+  plannedSteps,
+  prepared,
+  rowsOf,
+  stopped,
+  story,
+  withBackends,
+  withMachine,
+  withRows,
+} from '../plan/worlds.ts';
 
 const disks = { disks: 3 };
 const three = cluster([disks, disks, disks]);
@@ -112,6 +128,131 @@ describe.each([
       '10.0.0.2',
       expect.stringContaining('10.0.0.3/starrocks-be is not healthy'),
     ]);
+  });
+});
+
+/** Nothing tells a running BE that its folders were emptied: it answers, and its row is alive. */
+function unnoticed(world: World, host: string, loss: Loss = {}): World {
+  const emptied = withBackends(without(world, host, loss), host, { alive: true });
+  return { ...emptied, answers: { ...emptied.answers, [`${host}/starrocks-be`]: known(true) } };
+}
+
+describe('a BE that runs on after it has lost a disk', () => {
+  const ALL = { disks: [0, 1, 2] };
+  const world = unnoticed(deployed(four), '10.0.0.2');
+  const STOP = ['stop starrocks-be on 10.0.0.2'];
+  const REPAIR = [['give up the lost data of starrocks-be on 10.0.0.2'], ['start starrocks-be on 10.0.0.2']];
+
+  it.each([
+    ['one disk', world],
+    ['all disks', unnoticed(deployed(four), '10.0.0.2', ALL)],
+    ['one disk, while no FE leads', { ...world, cluster: unknown('no FE answers') }],
+  ])('is an error, and unhealthy, without %s', (_, met) => {
+    expect(lostData(four, met)).toContainEqual(
+      expect.objectContaining({
+        kind: 'data-lost',
+        severity: 'error',
+        node: '10.0.0.2/starrocks-be',
+        found: expect.stringContaining(folder(1)),
+      }),
+    );
+    expect(diagnose(four, met, new Map()).map(({ node }) => node)).toContain('10.0.0.2/starrocks-be');
+  });
+
+  it.each([
+    ['a new disk', { storage: 'partial', cluster_id: 'new', member: 'new' }],
+    ['a first start', { storage: 'empty', cluster_id: null, member: null }],
+  ] as const)('is not confused with %s that is still empty', (_, data) => {
+    const met = withMachine(deployed(four), '10.0.0.2', machine => ({ ...machine, be: { 'starrocks-be': data } }));
+    expect([lostData(four, met), diagnose(four, met, new Map()), story(four, met)]).toEqual([[], [], []]);
+  });
+
+  it('stops before all other work, even before uploads', () => {
+    const changed = cluster([{ ...disks, fe_conf: 'x' }, disks, disks, disks]);
+    expect(story(changed, meets(changed, world))).toEqual([
+      STOP,
+      prepared(1),
+      ...REPAIR,
+      ['restart starrocks-fe on 10.0.0.1'],
+    ]);
+  });
+
+  it('stops in a deploy for its machine alone', () => {
+    expect(story(four, world, { ...everything, hosts: new Set(['10.0.0.2']) })).toEqual([STOP, ...REPAIR]);
+  });
+
+  it.each<[string, Loss]>([
+    ['E_STORAGE_LOST', ALL],
+    ['E_DISK_LOST', { scarce: 4 }],
+  ])('stops also in a run that then fails with %s', (code, loss) => {
+    const { waves, problems, waiting } = makePlan(four, unnoticed(deployed(four), '10.0.0.2', loss), everything);
+    expect(waves.map(({ title }) => title)).toEqual(['stop a BE that has lost data']);
+    expect([problems, failures(waiting).map(one => one.code)]).toEqual([[], [code]]);
+  });
+
+  it('stops only after a BE that is down has started', () => {
+    const met = unnoticed(stopped(deployed(four), '10.0.0.3', 'starrocks-be'), '10.0.0.2');
+    expect(story(four, met)).toEqual([['start starrocks-be on 10.0.0.3'], STOP, ...REPAIR]);
+  });
+
+  it('stops with an outage only if cluster.yaml allows one', () => {
+    const pair = { ...four, default_replication_num: 2 };
+    expect(story(pair, world)).toEqual([['E_DISK_LOST']]);
+    expect(plannedSteps({ ...pair, allow_outage: true }, world)[0]).toMatchObject({
+      action: 'stop',
+      outage: expect.stringContaining('the data on 10.0.0.2/starrocks-be'),
+    });
+  });
+
+  it('runs on if its disk is only not mounted: its container may still have it', () => {
+    const met = unnoticed(deployed(four), '10.0.0.2', { unmounted: true });
+    expect(story(four, met)).toEqual([['E_DISK_LOST']]);
+    expect(problemsOf(four, met)[0]?.[2]).toContain('it is not mounted');
+  });
+
+  it('runs on beside another one: the folders of all machines may only be hidden', () => {
+    expect(story(four, unnoticed(world, '10.0.0.3'))).toEqual([['E_DISK_LOST', 'E_DISK_LOST']]);
+  });
+
+  it('keeps other BEs from restarting, says the proof too', () => {
+    const changed = cluster([disks, disks, { ...disks, be_conf: 'x' }, disks]);
+    const met = withRows(meets(changed, world), rows => ({ ...rows, unhealthy_tablets: 0 }));
+    expect(story(changed, met, { ...everything, hosts: new Set(['10.0.0.3']) })).toEqual([
+      prepared(3),
+      ['later: E_GATE 10.0.0.3'],
+    ]);
+    const restart = plannedSteps(changed, meets(changed, deployed(four))).slice(1);
+    expect(violations(changed, { world: met, away: {} }, restart)).toEqual([
+      'replicas are lost: 2 BEs would be away, and replication allows 1',
+    ]);
+  });
+
+  it('can be stopped on request, but neither restarted nor rebooted: it would not start again', () => {
+    const met = withRows(world, rows => ({ ...rows, unhealthy_tablets: 0 }));
+    const chosen = { hosts: new Set(['10.0.0.2']), service: 'starrocks-be' } as const;
+    expect(story(four, met, { ...chosen, intent: 'stop' })).toEqual([STOP]);
+    expect(story(four, met, { ...chosen, intent: 'restart' })).toEqual([['E_DATA_MISSING']]);
+    expect(story(four, met, { ...chosen, service: null, intent: 'reboot' })).toEqual([['E_DATA_MISSING']]);
+  });
+
+  it('is repaired without anything forbidden, with one fault at any moment', () => {
+    const found = explore(four, world, everything, { faults: 1, limit: 20_000, safetyOnly: true });
+    expect(found).toMatchObject({ exhaustive: true, story: null });
+  });
+});
+
+describe('the refusal of a BE without any storage', () => {
+  const refusalIn = (desired: typeof three) =>
+    makePlan(desired, without(deployed(desired), '10.0.0.2', { disks: [0, 1, 2] }), everything).problems[0];
+
+  it('says when other BEs will have its tablets', () => {
+    expect(refusalIn(four)?.message).toContain('The leader still counts 30 tablets on 10.0.0.2/starrocks-be.');
+    expect(refusalIn(four)?.hint).toContain('15 minutes after the BE stopped');
+  });
+
+  it('lets nobody wait for that if the other BEs are too few', () => {
+    expect(refusalIn(three)?.hint).toContain('only 2 other BEs');
+    expect(refusalIn(three)?.hint).not.toContain('minutes');
   });
 });
 

@@ -32,7 +32,7 @@ import {
   replaceLostBackends,
 } from '../rules/leave.ts';
 import { refreshFiles, rememberPeers, setLocations, setSettings } from '../rules/live.ts';
-import { giveUpLostDisks } from '../rules/lost-disks.ts';
+import { giveUpLostDisks, stopWithoutData } from '../rules/lost-disks.ts';
 import { copyData, leaveOldData } from '../rules/move-data.ts';
 import { takeNewAddresses } from '../rules/new-address.ts';
 import { prepare } from '../rules/prepare.ts';
@@ -87,6 +87,7 @@ export function next(v: View): Next {
 
 const CONVERGE: readonly Rule[] = [
   refuse,
+  stopWithoutData,
   prepare,
   // Rules for a cluster without a leader.
   setPartialMetadataOfFounderAside,

@@ -1,11 +1,12 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
 import { withoutHeldMachines } from '../rules/held-machines.ts';
+import { STOP_WITHOUT_DATA } from '../rules/lost-disks.ts';
 import { afterWait } from '../world/after-heartbeats.ts';
 import { afterOperations } from '../world/operation.ts';
 import { containersOf } from '../world/place.ts';
 import { firstMemory, type Request, view } from '../world/situation.ts';
-import { failures, type Postponed, type Step } from '../world/step.ts';
+import { asFailure, failures, type Postponed, type Step } from '../world/step.ts';
 import type { World } from '../world/world.ts';
 import { planDigest } from './approval.ts';
 import { next } from './next.ts';
@@ -44,7 +45,7 @@ const WAVES_EACH = 8;
 
 /** Returns everything that a run would do from this world; throws if the planner repeats itself. */
 export function makePlan(desired: ClusterJson, world: World, request: Request): Plan {
-  const { problems, waiting, open, draining, waits, ...unfolded } = unfold(desired, world, request);
+  const { problems, waiting, open, draining, waits, ...unfolded } = withUrgentStop(unfold(desired, world, request));
   // Where everything that needs the uploads is left for later, a run would do them for nothing.
   const isIdle = waiting.length > 0 && !open && unfolded.waves.every(isPreparation);
   const { waves, end } = isIdle ? { waves: [], end: world } : unfolded;
@@ -58,14 +59,18 @@ export function makePlan(desired: ClusterJson, world: World, request: Request): 
   return { waves, problems, waiting, digest: planDigest(desired, waves), draining, waits, end, hosts };
 }
 
+type Unfolded = Omit<Plan, 'digest' | 'hosts'> & { readonly open: boolean };
+
+/** A refusal that follows the stop of a BE without its data must not prevent that stop: the run begins, and then fails. */
+const withUrgentStop = (plan: Unfolded): Unfolded =>
+  plan.waves.some(({ title }) => title === STOP_WITHOUT_DATA)
+    ? { ...plan, problems: [], waiting: [...plan.waiting, ...plan.problems.map(asFailure)] }
+    : plan;
+
 const isPreparation = ({ steps }: Wave): boolean => steps.every(({ action }) => action === 'prepare');
 
 /** Returns the waves and the world after them. `open`: they end at a wait that only the live cluster can end. */
-export function unfold(
-  desired: ClusterJson,
-  world: World,
-  request: Request,
-): Omit<Plan, 'digest' | 'hosts'> & { readonly open: boolean } {
+export function unfold(desired: ClusterJson, world: World, request: Request): Unfolded {
   const waves: Wave[] = [];
   const memory = firstMemory(world);
   let problems: readonly Problem[] = [];

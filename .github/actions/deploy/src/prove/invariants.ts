@@ -12,6 +12,7 @@ import {
   type FeData,
   type FrontendRow,
   isAt,
+  machineAt,
   namedOtherwise,
   nodeKey,
   type World,
@@ -132,12 +133,15 @@ function replicasLost(desired: ClusterJson, truth: Truth, steps: readonly Step[]
   const declared = places.flatMap(({ key, host, service }) => {
     const port = service.ports.heartbeat_service_port;
     const row = holding.get(host.address)?.find(one => one.heartbeat_port === port);
-    return row === undefined ? [] : [{ key, location: host.location, row }];
+    const lacksData = machineAt(truth.world.hosts, host.address)?.be[service.name]?.lost !== undefined;
+    return row === undefined ? [] : [{ key, location: host.location, row, lacksData }];
   });
   const newest = newestHeartbeat(cluster.value.backends);
   const hit = declared.filter(({ key, row }) => stops.has(key) && works(truth, key, row, newest));
   if (hit.length === 0) return [];
-  const down = declared.filter(({ key, row }) => !works(truth, key, row, newest)).length;
+  const down = declared.filter(
+    ({ key, row, lacksData }) => !works(truth, key, row, newest) || (lacksData && !stops.has(key)),
+  ).length;
   const allowed = replicasAway(desired.default_replication_num);
   const locations = new Set(hit.map(({ location }) => location));
   const torn = cluster.value.unhealthy_tablets ?? 0;

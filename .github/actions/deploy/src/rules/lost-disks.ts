@@ -1,16 +1,24 @@
+import { capital } from '#compiler/diagnostics/capital.ts';
+import { plural } from '#compiler/diagnostics/counted.ts';
 import type { Problem } from '../error.ts';
-import { allHold } from '../world/gates.ts';
+import { allHold, type Gate, holds, notMounted } from '../world/gates.ts';
 import { gatesOf, type Operation } from '../world/operation.ts';
 import {
   ailingBackends,
   type BeNode,
+  computing,
   diskIsLost,
   down,
+  lostFolders,
+  missesData,
+  type Node,
   reachable,
+  runsWithoutData,
   storageIsLost,
   type View,
 } from '../world/situation.ts';
 import type { Next } from '../world/step.ts';
+import { outageOf } from './outage.ts';
 import { problemAt, step, stop, wave } from './rule.ts';
 
 /*
@@ -18,6 +26,33 @@ import { problemAt, step, stop, wave } from './rule.ts';
  * If StarRocks starts without that data, the leader forgets those replicas and copies them from other BEs. So a deploy
  * lets it start only if other BEs have the tablets, or if cluster.yaml says that the data is lost.
  */
+
+const unnoticed = (v: View): readonly BeNode[] =>
+  ailingBackends(v).filter(node => reachable(node) && runsWithoutData(node));
+
+const allowedOutage = (v: View, node: BeNode): string | null => (v.desired.allow_outage ? outageOf(v, node) : null);
+
+const gateToStop = (v: View, node: BeNode): Gate => ({
+  kind: allowedOutage(v, node) === null ? 'others-stand-in' : 'others-healthy',
+  nodes: [node.key],
+});
+
+/** A container keeps a disk that its machine has unmounted or hidden, so the BE may still work, and would not start again. */
+const whyItRunsOn = (v: View, node: BeNode): string | null => notMounted(node) ?? holds(gateToStop(v, node), v);
+
+export const STOP_WITHOUT_DATA = 'stop a BE that has lost data';
+
+/** Queries fail as long as such a BE runs, and go to other replicas once it has stopped. So nothing else comes first. */
+export function stopWithoutData(v: View): Next | null {
+  const node = unnoticed(v).find(one => whyItRunsOn(v, one) === null);
+  if (node === undefined) return null;
+  const reason = `${lostFolders(node).join(' and ')} is empty, so queries that read there fail`;
+  const stopped = step(node, 'stop', reason, [stop(node)], [gateToStop(v, node)]);
+  return wave(STOP_WITHOUT_DATA, [{ ...stopped, outage: allowedOutage(v, node) }]);
+}
+
+const hadData = (node: BeNode): string =>
+  `${node.service.name} on ${node.host.address} had data in ${lostFolders(node).join(' and ')}, which is empty now`;
 
 /** BEs that would start if their machine forgot what was in the empty folders. */
 const candidates = (v: View): readonly BeNode[] =>
@@ -27,7 +62,7 @@ const forget = (node: BeNode): Operation => ({
   kind: 'forgetDisks',
   host: node.host.address,
   service: node.service.name,
-  folders: foldersOf(node),
+  folders: lostFolders(node),
 });
 
 /** Returns why the BE cannot do without its lost disks; null if it can. */
@@ -41,12 +76,12 @@ export function giveUpLostDisks(v: View): Next | null {
   // The BE starts in the next wave, like any other that is down.
   const operations = node.container === null ? [forget(node)] : [stop(node), forget(node)];
   return wave('give up lost disks', [
-    step(node, 'forget', `${foldersOf(node).join(' and ')} is empty, and ${why}`, operations),
+    step(node, 'forget', `${lostFolders(node).join(' and ')} is empty, and ${why}`, operations),
   ]);
 }
 
 /** Refuses to go on without a disk that other BEs cannot replace, once everything else is up that can be. */
-export function missedDisks(v: View): Problem[] {
+function missedDisks(v: View): Problem[] {
   const lost = candidates(v);
   if (lost.length === 0 || lost.some(node => whyNot(v, node) === null)) return [];
   if (othersComeFirst(v, lost)) return [];
@@ -54,19 +89,80 @@ export function missedDisks(v: View): Problem[] {
     problemAt(
       node,
       'E_DISK_LOST',
-      `${node.service.name} on ${node.host.address} had data in ${foldersOf(node).join(' and ')}, which is empty now, and cannot start without it: ${whyNot(v, node)}.`,
+      `${hadData(node)}, and cannot start without it: ${whyNot(v, node)}.`,
       `If a disk is not mounted, mount it and deploy again. If its data is lost for good, write \`disks_lost: true\` at ${node.host.address} in cluster.yaml and deploy: the BE starts without that data, and StarRocks copies what other BEs have.`,
     ),
   );
 }
 
 /** Whether a node besides these BEs has yet to come up. Until then, nobody can tell who else has their tablets. */
-export const othersComeFirst = (v: View, lost: readonly BeNode[]): boolean =>
+const othersComeFirst = (v: View, lost: readonly BeNode[]): boolean =>
   [...v.frontends, ...v.backends.filter(node => !lost.includes(node))].some(
     node => reachable(node) && (down(node) || node.unheard),
   );
 
-/** A machine that only remembers its cluster does not say which folders had data: all of them are empty then. */
-const foldersOf = ({ machine, service }: BeNode): string[] =>
-  machine?.be[service.name]?.lost?.map(({ path }) => path) ??
-  service.folders.filter(folder => folder.use === 'storage').map(folder => folder.host);
+/** Empty storage where there was some: a disk that is not mounted, or lost data; starting it would hide which. */
+export const lostStorage = (v: View, nodes: readonly BeNode[]): Problem[] =>
+  nodes.filter(storageIsLost).map(node => {
+    const { host, service, machine, key } = node;
+    const id = machine?.be[service.name]?.member;
+    const why = v.rows === null ? null : holds({ kind: 'replaced-elsewhere', node: key }, v);
+    return problemAt(
+      node,
+      'E_STORAGE_LOST',
+      `The storage of ${service.name} on ${host.address} was part of cluster ${id || '(id unknown)'} and is empty now.${why === null ? '' : ` ${capital(why)}.`}`,
+      `If a disk is not mounted, mount it and deploy again. If the data is lost, ${wayWithout(v)} at this host in cluster.yaml and deploy: the BE starts empty, and StarRocks copies what other BEs have.`,
+    );
+  });
+
+/** The delays are StarRocks' defaults: tablet_sched_be_down_tolerate_time_s, and the same for colocated tables. */
+function wayWithout({ desired, backends }: View): string {
+  const others = backends.filter(node => !computing(node)).length - 1;
+  const replicas = desired.default_replication_num;
+  return others < replicas
+    ? `waiting does not help, with only ${plural(others, 'other BE')} for ${plural(replicas, 'replica')}. Write \`disks_lost: true\``
+    : 'deploy again when other BEs have all its tablets. By default, StarRocks begins to copy them 15 minutes after the BE stopped, and those of colocated tables after 12 hours. To go on sooner, write `disks_lost: true`';
+}
+
+/**
+ * Where the others have everything, the BE begins anew instead (`replaceLostBackends`); while one of them has to be
+ * started first, nobody can tell.
+ */
+function missedStorage(v: View): Problem[] {
+  // Of a machine whose `disks_lost` is set, `missedDisks` says what is in the way.
+  const lost = ailingBackends(v).filter(node => storageIsLost(node) && node.host.disks_lost !== true);
+  if (lost.length === 0 || othersComeFirst(v, lost)) return [];
+  return lostStorage(
+    v,
+    lost.filter(node => holds({ kind: 'replaced-elsewhere', node: node.key }, v) !== null),
+  );
+}
+
+/** Refuses to go on while a BE runs without its data and cannot be spared, once everything else is up that can be. */
+function stillRunning(v: View): Problem[] {
+  const running = unnoticed(v);
+  if (running.length === 0) return [];
+  const isComing = ailingBackends(v).some(node => !missesData(node) && v.memory.started[node.key] !== undefined);
+  if (isComing || othersComeFirst(v, v.backends.filter(missesData))) return [];
+  return running.map(node =>
+    problemAt(
+      node,
+      'E_DISK_LOST',
+      `${hadData(node)}. It still runs, and cannot be stopped: ${whyItRunsOn(v, node)}.`,
+      `If a disk is not mounted, mount it and deploy again. If the data is lost, queries that read it fail: accept the outage with \`docker stop ${node.service.name}\` on that machine, and deploy again.`,
+    ),
+  );
+}
+
+/** Returns why lost data keeps a deploy from going on; [] as long as it can stop a BE that runs without its data. */
+export const missedData = (v: View): Problem[] =>
+  stopWithoutData(v) === null ? [...stillRunning(v), ...missedStorage(v), ...missedDisks(v)] : [];
+
+/** Refuses a restart or a reboot: the node would not start again. */
+export const dataMissing = (node: Node): Problem =>
+  problemAt(
+    node,
+    'E_DATA_MISSING',
+    `A data folder of ${node.service.name} on ${node.host.address} is empty and was not.`,
+    'Check whether its disk is mounted there. If the data is lost, deploy, which says what can be done.',
+  );

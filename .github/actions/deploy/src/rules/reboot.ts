@@ -7,19 +7,19 @@ import {
   type BeNode,
   chosenMachines,
   computing,
-  diskIsLost,
   down,
   drainedEmpty,
   type FeNode,
   holders,
   keptRunning,
   members,
+  missesData,
   type Node,
   reachable,
-  storageIsLost,
   type View,
 } from '../world/situation.ts';
 import type { Next, Step } from '../world/step.ts';
+import { dataMissing } from './lost-disks.ts';
 import { dataOn, OUTAGE_HINT, outageOfVoter } from './outage.ts';
 import { startStep } from './repair.ts';
 import { blocked, blockedBy, machineStep, notYet, refusal, stop, wave } from './rule.ts';
@@ -102,17 +102,10 @@ const madeByHand = (v: View, { host: { address } }: Reached): Problem[] =>
 const withoutData = (v: View, { host: { address } }: Reached): Problem[] =>
   [
     ...v.frontends.filter(node => needsJoin(node) && node.machine?.fe.state.member !== null && down(node)),
-    ...v.backends.filter(node => storageIsLost(node) || diskIsLost(node)),
+    ...v.backends.filter(node => node.selected && missesData(node)),
   ]
     .filter(node => node.host.address === address)
-    .map(node =>
-      refusal(
-        'E_DATA_MISSING',
-        address,
-        `A data folder of ${node.service.name} on ${address} is empty and was not.`,
-        'Check whether its disk is mounted there. If the data is lost, deploy, which says what can be done.',
-      ),
-    );
+    .map(dataMissing);
 
 /**
  * Writes on each machine that it is to reboot, before the first one does. That is how the next run knows what a killed one

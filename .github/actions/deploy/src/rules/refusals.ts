@@ -5,15 +5,14 @@ import { type Condition, judge, problemsOf, type Task } from '../conditions/cond
 import { CONDITIONS } from '../conditions/conditions.ts';
 import { ENGINE } from '../conditions/docker.ts';
 import type { Problem } from '../error.ts';
-import { holds, majority } from '../world/gates.ts';
+import { majority } from '../world/gates.ts';
 import { memoize } from '../world/memoize.ts';
 import { lacksRoot } from '../world/not-root.ts';
 import { isIdle, isTool, servicesOf } from '../world/place.ts';
 import { machineOf } from '../world/renamed.ts';
 import { renameText } from '../world/row.ts';
-import type { BeNode, Node, Reached, View } from '../world/situation.ts';
+import type { Node, Reached, View } from '../world/situation.ts';
 import {
-  ailingBackends,
   chosenMachines,
   clusterIdOf,
   current,
@@ -21,14 +20,14 @@ import {
   healthy,
   keptRunning,
   running,
+  runsWithoutData,
   staleFiles,
-  storageIsLost,
 } from '../world/situation.ts';
-import type { Postponed } from '../world/step.ts';
+import { asFailure, type Postponed } from '../world/step.ts';
 import { isForeign, otherCluster, strangers } from '../world/strangers.ts';
 import type { HostWorld, World } from '../world/world.ts';
 import { dataThatStays } from './data-that-stays.ts';
-import { missedDisks, othersComeFirst } from './lost-disks.ts';
+import { dataMissing, lostStorage, missedData } from './lost-disks.ts';
 import { unclearAddresses } from './new-address.ts';
 import { refusal } from './rule.ts';
 import { otherStorage } from './shared-data.ts';
@@ -87,7 +86,10 @@ export function unsafe(v: View): Problem[] {
     ...otherClusterId(v, chosen),
     ...emptyByAnotherName(v, chosen),
     ...unclearAddresses(v),
-    ...lostStorage(v.backends),
+    ...lostStorage(v, v.backends),
+    ...(v.request.intent === 'restart' ? v.backends.filter(node => node.selected && runsWithoutData(node)) : []).map(
+      dataMissing,
+    ),
   ];
 }
 
@@ -143,8 +145,6 @@ const ofMachines: Refusal = (v, chosen) =>
   });
 
 const problemsOfEach = (v: View): MachineProblems[] => withRoot(chosenMachines(v)).map(one => ofMachine(one, v));
-
-const asFailure = (problem: Problem): Postponed => ({ ...problem, broken: true });
 
 /**
  * Every machine counts while a cluster is founded or has no leader, and while its release changes. A node must not leave
@@ -264,18 +264,6 @@ const otherClusterId: Refusal = v => {
     );
 };
 
-/** Empty storage where there was some: a disk that is not mounted, or lost data; starting it would hide which. */
-const lostStorage = (nodes: readonly BeNode[]): Problem[] =>
-  nodes.filter(storageIsLost).map(({ host, service, machine }) => {
-    const id = machine?.be[service.name]?.member;
-    return refusal(
-      'E_STORAGE_LOST',
-      host.address,
-      `The storage of ${service.name} on ${host.address} was part of cluster ${id || '(id unknown)'} and is empty now.`,
-      'If a disk is not mounted, mount it and deploy again. If the data is lost, the BE starts empty once other BEs have all of its tablets. If there are too few other BEs for that, write `disks_lost: true` at this host in cluster.yaml: the BE then starts empty, and StarRocks copies what other BEs have.',
-    );
-  });
-
 /** The start script of an empty BE registers it by the address of cluster.yaml, and the cluster would have it twice. */
 const emptyByAnotherName: Refusal = v =>
   v.backends.flatMap(({ host, service, machine, row }) => {
@@ -288,17 +276,6 @@ const emptyByAnotherName: Refusal = v =>
     ];
   });
 
-/**
- * Where the others have everything, the BE begins anew instead (`replaceLostBackends`); while one of them has to be
- * started first, nobody can tell.
- */
-const missedStorage: Refusal = v => {
-  // Of a machine whose `disks_lost` is set, `missedDisks` says what is in the way.
-  const lost = ailingBackends(v).filter(node => storageIsLost(node) && node.host.disks_lost !== true);
-  if (lost.length === 0 || othersComeFirst(v, lost)) return [];
-  return lostStorage(lost.filter(node => holds({ kind: 'replaced-elsewhere', node: node.key }, v) !== null));
-};
-
 const ALL: readonly Refusal[] = [
   ofMachines,
   clocks,
@@ -308,7 +285,6 @@ const ALL: readonly Refusal[] = [
   otherClusterId,
   emptyByAnotherName,
   unclearAddresses,
-  missedStorage,
-  missedDisks,
+  missedData,
   otherStorage,
 ];

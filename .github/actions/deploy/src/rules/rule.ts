@@ -6,7 +6,7 @@ import type { Gate } from '../world/gates.ts';
 import { gatesOf, type Operation, statementOn } from '../world/operation.ts';
 import { leftBehind } from '../world/place.ts';
 import type { BeNode, FeNode, Node, View } from '../world/situation.ts';
-import { computing, running, staleFiles, unhealthyBefore, up } from '../world/situation.ts';
+import { computing, missesData, running, staleFiles, unhealthyBefore, up } from '../world/situation.ts';
 import type { Next, Postponed, Step } from '../world/step.ts';
 import type { Container } from '../world/world.ts';
 
@@ -145,7 +145,8 @@ export const stopRank = ({ rows }: View, { row, host }: FeNode): number =>
  */
 export function notYet(v: View, node: Node, reason: string, limit: number, what = 'restarted'): Next {
   const recovering = [...v.frontends, ...v.backends].filter(
-    other => other.machine !== null && running(other) && other.row !== null && !up(other, v.memory),
+    other =>
+      other.machine !== null && running(other) && other.row !== null && !up(other, v.memory) && !missesData(other),
   );
   const tablets_left = (v.rows?.unhealthy_tablets ?? 0) - unhealthyBefore(v);
   if (recovering.length > 0 || tablets_left > 0) {

@@ -6,6 +6,7 @@ export type DeviationKind =
   | 'renamed'
   | 'dead'
   | 'silent'
+  | 'data-lost'
   | 'not-joined'
   | 'lagging'
   | 'wrong-role'

@@ -55,10 +55,10 @@ export function afterHeartbeats(desired: ClusterJson, world: World): World {
     const machine = machines.get(row.host);
     if (node === undefined || machine === undefined) return row;
     const { name } = node.service;
-    const alive = isRunning(machine, name);
+    const alive = isRunning(machine, name) || (doesAnswer(world.answers, node.key) && runsOn(machine, name));
     answering.set(node.key, alive);
     if (!alive) return updated(row, { alive });
-    if (row.computes !== true && machine.be[name]?.storage !== 'whole')
+    if (row.computes !== true && machine.be[name]?.storage !== 'whole' && machine.be[name]?.lost === undefined)
       fresh.set(row.host, [...(fresh.get(row.host) ?? []), name]);
     const version = versionOf(machine, row, node.service, here === undefined ? null : desired.version);
     const reports = row.computes === true ? {} : { reported: 'now' };
@@ -263,6 +263,10 @@ const isRunning = (machine: HostWorld | undefined, service: string): boolean =>
   !(service === 'starrocks-fe' && machine.fe.state.refused) &&
   (machine.containers.some(one => one.service === service && lives(machine, one)) ||
     machine.by_hand.some(one => one.service === service && lives(machine, one)));
+
+/** Only a start notices lost data: a process that has answered goes on without it. */
+const runsOn = ({ containers }: HostWorld, name: string): boolean =>
+  containers.some(({ service, state, health }) => service === name && state === 'running' && health !== 'starting');
 
 /** Docker restarts a container until it runs, unless the start script refuses to start a member without its data. */
 function lives({ be }: HostWorld, { service, state }: Pick<Container, 'service' | 'state'>): boolean {

@@ -5,13 +5,12 @@ import type { BeNode, View } from './situation.ts';
 import {
   ailingBackends,
   computing,
-  diskIsLost,
   down,
   drainedEmpty,
   holders,
   members,
+  missesData,
   reachable,
-  storageIsLost,
   strangeBackends,
   unhealthyBefore,
   up,
@@ -40,6 +39,8 @@ const gates = {
   'quorum-without': gate<OneNode>(quorumWithout),
   /** The replicas and location labels allow these BEs to be down together. */
   'replicas-without': gate<Nodes>(replicasWithout),
+  /** The same for BEs that have lost data. Unhealthy tablets do not count, because these BEs cause them. */
+  'others-stand-in': gate<Nodes>(othersStandIn),
   /** Enough other compute nodes are up for the queries. */
   'compute-without': gate<Nodes>(computeWithout),
   /** The node is down already, so that stopping it costs nothing. */
@@ -151,7 +152,15 @@ function quorumWithout(v: View, { node: key }: OneNode): string | null {
 /** How many BEs may be down together so that every tablet keeps a majority of its replicas. */
 export const replicasAway = (replication: number): number => Math.floor((replication - 1) / 2);
 
-function replicasWithout(v: View, { nodes: keys }: Nodes): string | null {
+const waveOf = (v: View, keys: readonly string[]): readonly BeNode[] =>
+  holders(v).filter(node => node.row !== null && keys.includes(node.key));
+
+function replicasWithout(v: View, gate: Nodes): string | null {
+  if (v.rows !== null && waveOf(v, gate.nodes).every(node => down(node) || drainedEmpty(node))) return null;
+  return othersStandIn(v, gate) ?? moreUnhealthy(v);
+}
+
+function othersStandIn(v: View, { nodes: keys }: Nodes): string | null {
   if (v.rows === null) return 'no leader answers, so it is unknown which BEs are alive';
   const ailing = [...ailingBackends(v), ...v.leavingBackends.filter(node => !up(node, v.memory))];
   const away = new Set([
@@ -161,15 +170,18 @@ function replicasWithout(v: View, { nodes: keys }: Nodes): string | null {
       .map(row => row.host),
     ...keys,
   ]);
-  const wave = holders(v).filter(node => node.row !== null && keys.includes(node.key));
-  if (wave.every(node => down(node) || drainedEmpty(node))) return null;
+  const wave = waveOf(v, keys);
   const locations = new Set(wave.map(node => node.host.location));
   if (locations.size > 1) return `${[...locations].join(' and ')} would be down at the same time`;
   const allowed = replicasAway(v.desired.default_replication_num);
   if (away.size > allowed) {
     return `${away.size} BEs would be down (${[...away].join(', ')}), but ${v.desired.default_replication_num} replicas allow only ${allowed}`;
   }
-  const { unhealthy_tablets: unhealthy } = v.rows;
+  return null;
+}
+
+function moreUnhealthy(v: View): string | null {
+  const unhealthy = v.rows?.unhealthy_tablets ?? null;
   const before = unhealthyBefore(v);
   if (unhealthy !== null && unhealthy > before)
     return `${unhealthy} tablets are unhealthy, compared with ${before} before this run`;
@@ -271,16 +283,21 @@ function replacedElsewhere(v: View, { node: key }: OneNode): string | null {
   return tooFew(takers(v, [key]), v.desired.default_replication_num);
 }
 
+/** Says which empty folders of the BE may only lack their disks; null if none. */
+export function notMounted(node: BeNode): string | null {
+  const unmounted = node.machine?.be[node.service.name]?.lost?.filter(folder => folder.unmounted) ?? [];
+  if (unmounted.length === 0) return null;
+  return `/etc/fstab has a disk for ${unmounted.map(({ path }) => path).join(' and ')}, and it is not mounted`;
+}
+
 function disksSpared(v: View, { node: key }: OneNode): string | null {
   const node = v.backends.find(one => one.key === key);
   if (node === undefined || v.rows === null) return `${key} is not a BE of this cluster, or no leader answers`;
-  const unmounted = node.machine?.be[node.service.name]?.lost?.filter(folder => folder.unmounted) ?? [];
-  if (unmounted.length > 0) {
-    return `/etc/fstab has a disk for ${unmounted.map(({ path }) => path).join(' and ')}, and it is not mounted`;
-  }
+  const unmounted = notMounted(node);
+  if (unmounted !== null) return unmounted;
   const away = holders(v).filter(one => one !== node && one.row !== null && !drainedEmpty(one) && !up(one, v.memory));
   if (node.host.disks_lost === true) {
-    const coming = away.find(one => reachable(one) && !storageIsLost(one) && !diskIsLost(one));
+    const coming = away.find(one => reachable(one) && !missesData(one));
     return coming === undefined ? null : `${coming.key} must start first`;
   }
   const [sick] = away;

@@ -289,13 +289,14 @@ export const down = (node: Node): boolean =>
 export const healthy = (node: Node): boolean => running(node) && node.container?.health === 'healthy';
 
 /**
- * The leader counts on it and has just heard of it, it answers by itself, and what is seen is younger than this run's own
- * start of it.
+ * The leader counts on it and has just heard of it, it answers by itself and has its data, and what is seen is younger than
+ * this run's own start of it.
  */
 export function up(node: Node, memory: Memory): boolean {
   const { row } = node;
   if (row === null || !row.alive || node.answers !== true) return false;
   if (node.unheard) return false;
+  if (missesData(node)) return false;
   if ('join' in row && !row.join) return false;
   const before = memory.started[node.key];
   // It was not alive before: that it is now says enough.
@@ -312,6 +313,20 @@ const heardAgain = ({ container, machine, leader }: Node, row: FrontendRow | Bac
   machine !== null &&
   leader !== null &&
   heardSince(row, container.started_at, { node: machine.clock_skew_ms, leader: leader.clock_skew_ms });
+
+/** Returns the storage folders of a BE that had data and are empty now. A new folder is none of them. */
+export function lostFolders({ machine, service }: Node): readonly string[] {
+  const data = machine?.be[service.name];
+  if (data?.lost !== undefined) return data.lost.map(({ path }) => path);
+  // A machine that only remembers its cluster does not say which folders had data: all of them are empty then.
+  const isEmptied = data?.storage === 'empty' && data.member !== null;
+  return isEmptied ? service.folders.filter(({ use }) => use === 'storage').map(({ host }) => host) : [];
+}
+
+export const missesData = (node: Node): boolean => lostFolders(node).length > 0;
+
+/** A running BE does not notice an emptied folder: it stays alive, and queries that read there fail (seen on a real BE). */
+export const runsWithoutData = (node: Node): boolean => node.answers === true && missesData(node);
 
 /** Its machine was part of a cluster, and the folder is empty: a disk that is not mounted, or lost data. */
 export function storageIsLost({ selected, machine, service, answers }: BeNode): boolean {

@@ -70,6 +70,8 @@ export interface Postponed extends Problem {
   readonly broken?: true;
 }
 
+export const asFailure = (problem: Problem): Postponed => ({ ...problem, broken: true });
+
 /** Returns those for which a run fails. */
 export const failures = (waiting: readonly Postponed[] = []): Problem[] =>
   waiting.flatMap(({ broken, ...problem }) => (broken === true ? [problem] : []));

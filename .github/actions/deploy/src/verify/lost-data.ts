@@ -1,0 +1,17 @@
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { lookAt, lostFolders, runsWithoutData } from '../world/situation.ts';
+import type { World } from '../world/world.ts';
+import type { Deviation } from './deviation.ts';
+
+/** Finds BEs that run on after they have lost data. Nothing else shows that: their rows stay alive, and they answer. */
+export const lostData = (desired: ClusterJson, world: World): Deviation[] =>
+  lookAt(desired, world)
+    .backends.filter(runsWithoutData)
+    .map(node => ({
+      kind: 'data-lost',
+      severity: 'error',
+      node: node.key,
+      expected: 'its data',
+      found: `${lostFolders(node).join(' and ')} empty, while the BE runs`,
+      hint: 'Queries that read there may fail. If a disk is not mounted, mount it. Otherwise deploy now: that stops the BE first.',
+    }));
