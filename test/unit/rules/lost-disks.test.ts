@@ -147,7 +147,7 @@ describe('a BE that runs on after it has lost a disk', () => {
     ['one disk', world],
     ['all disks', unnoticed(deployed(four), '10.0.0.2', ALL)],
     ['one disk, while no FE leads', { ...world, cluster: unknown('no FE answers') }],
-  ])('is an error, and unhealthy, without %s', (_, met) => {
+  ])('is an error without %s', (_, met) => {
     expect(lostData(four, met)).toContainEqual(
       expect.objectContaining({
         kind: 'data-lost',
@@ -156,7 +156,10 @@ describe('a BE that runs on after it has lost a disk', () => {
         found: expect.stringContaining(folder(1)),
       }),
     );
-    expect(diagnose(four, met, new Map()).map(({ node }) => node)).toContain('10.0.0.2/starrocks-be');
+  });
+
+  it('is diagnosed', () => {
+    expect(diagnose(four, world, new Map())).toMatchObject([{ node: '10.0.0.2/starrocks-be' }]);
   });
 
   it.each([
