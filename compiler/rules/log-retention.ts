@@ -23,7 +23,7 @@ const ofFe: readonly (readonly [keys: RegExp, form: Form])[] = [
   [/log_roll_(num|size_mb)$/, { pattern: /^[1-9]\d{0,6}$/, what: 'a number above 0', example: '10' }],
 ];
 
-/** A BE ends at its start with another roll mode (logconfig.cpp), although its log is never a file here. */
+/** A BE ends at its start with another roll mode (logconfig.cpp). */
 const rollMode: Form = {
   pattern: /^(TIME-DAY|TIME-HOUR|SIZE-MB-[1-9]\d{0,8})$/,
   what: '`TIME-DAY`, `TIME-HOUR` or `SIZE-MB-` with a number',
@@ -44,12 +44,10 @@ const ofFes = (lines: Lines): Finding[] =>
 
 const ofBes = (lines: Lines): Finding[] =>
   lines.flatMap(line => {
-    if (!/^sys_log_(roll_(num|mode|interval)|delete_age)$/.test(line.name)) return [];
-    const wrong = line.name === 'sys_log_roll_mode' ? misformed(line, rollMode) : [];
-    const why = 'the log of a BE is that of its container';
-    return wrong.length > 0
-      ? wrong
-      : [withoutEffect(line, why, 'Delete the line, and write `resources.log_size` to keep more or less of it.')];
+    if (line.name === 'sys_log_roll_mode') return misformed(line, rollMode);
+    return /^sys_log_(roll_interval|delete_age)$/.test(line.name)
+      ? [withoutEffect(line, 'a BE does not read it', 'Write `sys_log_roll_mode` or `sys_log_roll_num`.')]
+      : [];
   });
 
 function misformed(line: Line, { pattern, what, example }: Form): Finding[] {

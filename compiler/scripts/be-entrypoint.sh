@@ -171,9 +171,40 @@ keep_functions() {
   mkdir -p "$kept" "$ROOT/be/lib" && rm -rf "$own" && ln -s "$kept" "$own"
 }
 
+# StarRocks' script lets a node log either to the console or to files. A new container loses the first, and a full disk the
+# second, just when the cause of a failed start matters. With this other option of glog, the node writes both.
+log_to_files_too() {
+  sed -i 's/export GLOG_logtostderr=1/export GLOG_alsologtostderr=1/' "$ROOT/be/bin/start_backend.sh"
+}
+
+# Reads the console of a node to its end, and adds to FILE the last lines that no other file has, such as the stack of a crash.
+keep_console() { # keep_console FILE
+  local last
+  last=$(LC_ALL=C grep -avE '^[IWE][0-9]{4,8} ' | tail -n 2000) || true
+  [[ -z $(find "$1" -maxdepth 0 -size +10M 2>/dev/null) ]] || mv "$1" "$1.1"
+  [[ -z $last ]] || printf '%s\n' "$last" >>"$1"
+}
+
+run() { # run be|cn
+  local console keeper node tries=50 code=0
+  log_to_files_too || say "$1.INFO and $1.WARNING are not written: only the container has the log"
+  exec {console}> >(keep_console "$ROOT/be/log/$1.out")
+  keeper=$!
+  "$ROOT/be/bin/start_$1.sh" --logconsole </dev/null > >(exec tee -p "/dev/fd/$console") 2>&1 {console}>&- &
+  node=$!
+  trap 'kill -TERM "$node" 2>/dev/null || true' TERM INT
+  exec {console}>&-
+  # A signal interrupts `wait` while the node is still shutting down, so wait again.
+  while kill -0 "$node"; do wait "$node" || true; done 2>/dev/null
+  wait "$node" 2>/dev/null || code=$?
+  # The container ends with this script, so the last lines need a moment. A child of the node may keep the console open.
+  while ((tries-- > 0)) && kill -0 "$keeper" 2>/dev/null; do sleep 0.1; done
+  exit "$code"
+}
+
 start() {
   watch_until_initialised </dev/null &
-  exec "$ROOT/be/bin/start_be.sh" --logconsole
+  run be
 }
 
 # Starts nothing, because data is missing or belongs to another cluster. A container does not see a disk that is mounted
@@ -191,7 +222,7 @@ main() {
   keep_functions || say "$STATE/udf cannot be written: the jars of Java functions stay in the container"
   if [[ $BE_INDEX == cn ]]; then
     say 'starting as a compute node'
-    exec "$ROOT/be/bin/start_cn.sh" --logconsole
+    run cn
   fi
   local known was path
   known=$(initialised)

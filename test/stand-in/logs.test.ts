@@ -29,6 +29,17 @@ it('begins with about a hundred lines of XML, then says what a healthy FE says',
   expect(lines.filter(text => /\b(?:ERROR|FATAL)\b/.test(text) && !/^\s*</.test(text))).toEqual([]);
 });
 
+it.each([
+  ['only to the console with --logconsole', [], [true, false, false]],
+  ['only to files without it', ['--to-file'], [false, true, true]],
+])('a BE logs %s', async (_, args, expected) => {
+  const be = one.start('be', args);
+  await until('it is up', async () =>
+    `${be.output}${one.has('be/log/be.INFO') ? one.read('be/log/be.INFO') : ''}`.includes('BE started successfully'),
+  );
+  expect([be.output !== '', one.has('be/log/be.INFO'), one.has('be/log/be.out')]).toEqual(expected);
+});
+
 it('shows a new password in the audit log from 4.0 on, and hides it before', async () => {
   const seen: (string | undefined)[] = [];
   for (const release of ['3.5.12', '4.0.16']) {

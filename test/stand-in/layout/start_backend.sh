@@ -26,6 +26,9 @@ echo $$ >"$curdir/$TYPE.pid"
 set -- "$STARROCKS_HOME/lib/starrocks-be.cjs"
 [ "$TYPE" = be ] || set -- "$@" --cn
 if [ "$CONSOLE" = 1 ]; then
-    exec "${STANDIN_NODE:-node}" "$@" --logconsole </dev/null
+    export GLOG_logtostderr=1
+else
+    exec >>"$LOG_DIR/$TYPE.out" 2>&1
 fi
-exec "${STANDIN_NODE:-node}" "$@" >>"$LOG_DIR/$TYPE.out" 2>&1 </dev/null
+[ "${GLOG_logtostderr:-}" != 1 ] || set -- "$@" --logconsole
+exec "${STANDIN_NODE:-node}" "$@" </dev/null

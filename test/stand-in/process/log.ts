@@ -26,12 +26,25 @@ export function openAuditLog(file: string, output: Output): (fields: string) => 
   return fields => write(`${feTime()} ${output === 'console' ? console : '[query]'} ${fields}`);
 }
 
-/** The log of a BE, in the form of glog. */
+/**
+ * The log of a BE, in the form of glog. On the console alone it makes no file. Otherwise warnings and errors have a file of
+ * their own too, and GLOG_alsologtostderr adds the console.
+ * @param file ends with `.INFO`
+ */
 export function openBeLog(file: string, output: Output): Log {
-  const write = openLines(file, output);
+  const toConsole = output === 'console' || process.env['GLOG_alsologtostderr'] === '1';
+  const filesOf = (level: string): string[] => (level === 'INFO' ? [file] : [file, file.replace(/INFO$/, 'WARNING')]);
   return (level, message, place = 'starrocks_be.cpp:120') => {
     const [day = '', time = ''] = timeIn(ownZone, now()).split(' ');
-    write(`${level[0]}${day.replaceAll('-', '')} ${time}.${milliseconds()}000 ${process.pid} ${place}] ${message}`);
+    const line = `${level[0]}${day.replaceAll('-', '')} ${time}.${milliseconds()}000 ${process.pid} ${place}] ${message}\n`;
+    if (toConsole) process.stderr.write(line);
+    for (const one of output === 'file' ? filesOf(level) : []) {
+      try {
+        appendFileSync(one, line);
+      } catch {
+        // glog goes on without a file that it cannot write, as on a full disk.
+      }
+    }
   };
 }
 

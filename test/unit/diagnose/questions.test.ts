@@ -85,6 +85,13 @@ describe('the logs of a machine', () => {
     ]);
   });
 
+  it('have other names for a compute node', () => {
+    const host = logged(first);
+    const be = host.be.map(one => ({ ...one, name: 'starrocks-cn' as const, index: 'cn' as const }));
+    const paths = logQuestions({ ...host, be }, 'starrocks-cn').flatMap(one => (one.kind === 'file' ? one.path : []));
+    expect(paths).toEqual(['/srv/log/be/cn.INFO', '/srv/log/be/cn.WARNING', '/srv/log/be/cn.out']);
+  });
+
   it('are those of the one service that was asked for', () => {
     const all = logQuestions(logged(first), 'starrocks-be');
     expect(all.map(one => (one.kind === 'file' ? one.name : one.kind))).toEqual([

@@ -96,6 +96,7 @@ export class ContainerRoot {
     this.write('run/conf/fe/fe.conf', 'http_port = ${HTTP_PORT}\n');
     this.write('run/conf/be/be.conf', 'be_port = ${BE_PORT}\n');
     this.write('fe/conf/hadoop_env.sh', 'kept\n');
+    this.write('be/bin/start_backend.sh', '');
     this.feEnv({});
     this.beEnv({});
     // A start script that says how it was called and, when told so, writes metadata piece by piece.

@@ -1,5 +1,5 @@
 import type { ChildProcess } from 'node:child_process';
-import { readFileSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { uutils, withoutUutils } from '../machine/uutils.ts';
 import { backends, ContainerRoot, frontends, MASTER, SELF } from './container.ts';
@@ -357,10 +357,8 @@ ${last}
   describe('a BE', () => {
     it('whose storage carries a cluster id starts at once and registers nothing', async () => {
       c.write('be/storage/cluster_id', '7-3.3.18');
-      const { child } = c.start('be-entrypoint.sh');
+      c.start('be-entrypoint.sh');
       await started();
-      // The same process, which hears the signals.
-      expect(readFileSync(c.path('started'), 'utf8').split(' ')[0]).toBe(String(child.pid));
       expect(c.read('sql')).toBe('');
       await expect.poll(() => c.read('run/state/be/member').split('\n')[0], { timeout: 5000 }).toBe('7');
     });

@@ -28,9 +28,10 @@ describe('how long logs stay', () => {
     expect(saidOf(`fe_conf: { ${line} }`)).toEqual([expect.stringContaining(`E_FORMAT ${message} | For example \``)]);
   });
 
-  it('has no effect for a BE, whose log is that of its container', () => {
-    expect(saidOf('be_conf: { sys_log_roll_num: 10 }')).toEqual([
-      '8:24 W_CONF_KEY `sys_log_roll_num` has no effect: the log of a BE is that of its container. | Delete the line, and write `resources.log_size` to keep more or less of it.',
+  it('has other keys for a BE than for an FE', () => {
+    expect(saidOf('be_conf: { sys_log_roll_num: 5, sys_log_roll_mode: TIME-DAY }')).toEqual([]);
+    expect(saidOf('be_conf: { sys_log_delete_age: 7d }')).toEqual([
+      '8:24 W_CONF_KEY `sys_log_delete_age` has no effect: a BE does not read it. | Write `sys_log_roll_mode` or `sys_log_roll_num`.',
     ]);
     expect(saidOf('be_conf: { sys_log_roll_mode: SIZE-GB-1 }')).toEqual([
       expect.stringContaining('E_FORMAT `sys_log_roll_mode` must be `TIME-DAY`'),

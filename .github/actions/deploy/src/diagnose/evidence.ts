@@ -59,11 +59,11 @@ const STARTS = /^start time: /;
 /** The line formats of an FE, of a BE, and of our entrypoints. */
 const SPEAKS = /^\S+ \S+ (?:INFO|WARN|ERROR) |^[IWEF]\d{4,8} \d\d:|-entrypoint: /m;
 
-/** If StarRocks logs to its container's console, its log files are old, perhaps by years, so they are left out. */
+/** Where the container's log has StarRocks' lines, the files repeat them or are old, so they are left out. */
 function current(logs: ProbeAnswer['logs']): ProbeAnswer['logs'] {
   const console = logs.filter(log => log.name.endsWith('/container.log') && SPEAKS.test(log.text));
   return console.length > 0 ? console : logs.filter(log => !ONLY_WARNINGS.test(log.name));
 }
 
 /** These files never say that the process is up, and `fe.log` and `be.INFO` have the same lines. */
-const ONLY_WARNINGS = /\/(?:fe\.warn\.log|be\.WARNING)$/;
+const ONLY_WARNINGS = /\/(?:fe\.warn\.log|(?:be|cn)\.WARNING)$/;

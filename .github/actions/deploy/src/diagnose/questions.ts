@@ -1,4 +1,5 @@
 import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { beName } from '#compiler/emit/service-folders.ts';
 import { type Way, waysBetween, waysTo } from '../conditions/ways.ts';
 import type { Question } from '../machine/probe.ts';
 import { containersOf } from '../world/place.ts';
@@ -17,15 +18,16 @@ const isWellAlone = ({ service, answers }: Node): boolean => service.kind === 'b
 /**
  * StarRocks' own log files survive the container. The container's log has the lines of fe.log and all lines of a BE.
  */
-const FILES: Readonly<Record<'fe' | 'be', readonly string[]>> = {
+const FILES: Readonly<Record<'fe' | 'be' | 'cn', readonly string[]>> = {
   fe: ['fe.log', 'fe.warn.log', 'fe.out'],
   be: ['be.INFO', 'be.WARNING', 'be.out'],
+  cn: ['cn.INFO', 'cn.WARNING', 'cn.out'],
 };
 
 function logsOf(node: Pick<Node, 'service'>, lines: number): Question[] {
   const { name, kind } = node.service;
   const folder = node.service.folders.find(({ use }) => use === 'log')?.host;
-  const files = folder === undefined ? [] : FILES[kind];
+  const files = folder === undefined ? [] : FILES[name === beName('cn') ? 'cn' : kind];
   return [
     { kind: 'log', service: name, lines },
     ...files.map((file): Question => ({ kind: 'file', name: `${name}/${file}`, path: `${folder}/${file}`, lines })),
