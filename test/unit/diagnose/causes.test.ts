@@ -5,6 +5,7 @@ import { slowAnswer } from '#deploy/world/slow-answer.ts';
 import type { FrontendRow, HostWorld } from '#deploy/world/world.ts';
 import { known, unknown } from '#deploy/world/world.ts';
 import { cluster, deployed, emptyMachine, withMachine } from '../plan/worlds.ts';
+import { FEW_FILES, FULL_DISK, TAKEN_PORT, WRONG_VALUE } from './failed-starts.ts';
 import { answersWith, BE, desired, diagnosed, FE, first, healthy, type Sickness, worldWith } from './sick.ts';
 
 const GB = 1e9;
@@ -500,6 +501,62 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     'D_WRONG_MODE',
     /FQDN of the parsed address/,
   ],
+  ['too few open files', BE, cursed(FEW_FILES), 'D_OPEN_FILES', /File descriptor number is less than 60000/],
+  [
+    'a value that be.conf does not take',
+    BE,
+    cursed(WRONG_VALUE),
+    'D_CONF',
+    /^Invalid value of config 'be_service_threads'/,
+  ],
+  ['a taken brpc_port', BE, cursed(TAKEN_PORT), 'D_PORT_TAKEN', /Fail to listen 0\.0\.0\.0:8060$/],
+  [
+    'a storage folder that takes no file',
+    BE,
+    cursed(FULL_DISK),
+    'D_STORAGE_UNWRITABLE',
+    /path=\/opt\/starrocks\/be\/storage$/,
+  ],
+  [
+    'a disk too full for a clone',
+    BE,
+    cursed(
+      'W20261226 07:48:48.996187 140123439064768 http_client.cpp:235] fail to write data to file, error=Capaticy limit exceeded',
+    ),
+    'D_STORAGE_DISK',
+    /Capaticy/,
+  ],
+  [
+    'a BE that the kernel killed, and that Docker has started again',
+    BE,
+    { end: { status: 'running', exit_code: 0, oom_killed: true, restarts: 3 } },
+    'D_OOM',
+    /^Docker says OOMKilled$/,
+  ],
+  ['a BE that stops', BE, { row: { err_msg: 'BE is shutting down' } }, 'D_STOPPING', /BE is shutting down/],
+  [
+    'a BE that has stopped',
+    BE,
+    { row: { err_msg: 'BE is shutting down' }, container: { state: 'exited' } },
+    'D_STOPPED',
+    /exited/,
+  ],
+  [
+    'a BE that answers, but not where the leader looks for it',
+    BE,
+    { row: { err_msg: 'java.net.NoRouteToHostException: No route to host' }, answer: known(true) },
+    'D_NO_ROUTE',
+    /No route to host/,
+  ],
+  [
+    'metadata from another address',
+    FE,
+    cursed(
+      'Conflicting hostnames for replica id: 10.213.67.11_9010_1798271513049(1) Feeder thinks it is: 10.213.67.11 Replica is configured to use: 10.213.67.14 HANDSHAKE_ERROR: Error during the handshake between two nodes.',
+    ),
+    'D_OLD_ADDRESS',
+    /Feeder thinks it is: 10\.213\.67\.11/,
+  ],
   ['a container that somebody stopped', BE, { container: { state: 'exited' } }, 'D_STOPPED', /exited/],
   ['a machine that was never deployed to', BE, { row: null, container: null }, 'D_NOT_DEPLOYED', /no container/],
   ['a start that is not over', FE, { row: {}, container: { health: 'starting' } }, 'D_STARTING', /starting/],
@@ -658,8 +715,11 @@ describe('a lost majority', () => {
   };
 
   it('is told with how many followers run', () => {
-    const found = diagnose(desired, silent('exited'), new Map()).find(one => one.node === '10.0.0.1/starrocks-fe');
-    expect(found).toMatchObject({ code: 'D_QUORUM_LOST', seen: '1 of 3 followers run, and 2 are needed' });
+    expect(diagnose(desired, silent('exited'), new Map())).toMatchObject([
+      { node: '10.0.0.1/starrocks-fe', code: 'D_QUORUM_LOST', seen: '1 of 3 followers run, and 2 are needed' },
+      { node: FE, code: 'D_STOPPED' },
+      { node: '10.0.0.3/starrocks-fe', code: 'D_STOPPED' },
+    ]);
   });
 
   it('is told by an FE that misses the others', () => {

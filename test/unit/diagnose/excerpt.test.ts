@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { endedNormally, excerpt, firstError } from '#deploy/diagnose/excerpt.ts';
+import { BEGINNING, FEW_FILES, STOPPED } from './failed-starts.ts';
 import { HEALTHY_STARTS, healthyStart } from './healthy-starts.ts';
 
 const AGAIN = healthyStart('an FE that starts again as follower', '4.1');
@@ -97,6 +98,15 @@ describe('the excerpt of a log', () => {
 
 it.each(HEALTHY_STARTS.filter(which => !which.includes('joins')))('a healthy start has no first error: %s', which => {
   expect(firstError(healthyStart(which, '4.1'))).toBeNull();
+});
+
+it('a normal stop of a BE has no first error, and neither have the complaints of its start script', () => {
+  expect(firstError(`${STOPPED}\n${BEGINNING}`)).toBeNull();
+});
+
+it('the stack trace of a BE does not push its errors aside', () => {
+  expect(firstError(FEW_FILES)).toContain('File descriptor number is less than 60000');
+  expect(excerpt(FEW_FILES).filter(line => line.includes('@'))).toHaveLength(2);
 });
 
 describe('an end', () => {

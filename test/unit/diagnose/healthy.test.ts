@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { causes } from '#deploy/diagnose/causes.ts';
 import { evidenceOf } from '#deploy/diagnose/evidence.ts';
 import { lookAt } from '#deploy/world/situation.ts';
+import { BEGINNING, STOPPED } from './failed-starts.ts';
 import { HEALTHY_LIFE, HEALTHY_STARTS, healthyStart, RELEASES } from './healthy-starts.ts';
 import { answersWith, BE, desired, FE, type Sickness, worldWith } from './sick.ts';
 
@@ -30,9 +31,12 @@ describe('no cause speaks because of the log of', () => {
       const silent = RELEASES.flatMap(release =>
         spoken(key, { log: healthyStart(which, release), silence: 'no FE answers' }),
       );
-      // A BE does wait for an FE then.
-      expect([...new Set(silent)]).toEqual(key === FE ? [] : ['D_FE_NOT_READY']);
+      expect(silent).toEqual([]);
     });
+  });
+
+  it('a BE that was stopped, and starts as another user with few open files', () => {
+    expect(spoken(BE, { log: `${STOPPED}\n${BEGINNING}` })).toEqual([]);
   });
 
   it.each([FE, BE])('%s that has been up, and whose users make mistakes', key => {

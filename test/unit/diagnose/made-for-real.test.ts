@@ -24,6 +24,12 @@ const notMade: Readonly<Record<string, string>> = {
   D_WRONG_MODE: 'the stand-in knows IP mode only, as this tool does',
   D_TOKEN: 'a token differs where the cluster id does, and that is found first',
   D_ADDRESS: 'the stand-in listens on the address that it chose only, so that nobody finds it on the other one',
+  D_OPEN_FILES: 'the stand-in starts with any number of open files',
+  D_STORAGE_UNWRITABLE: 'the stand-in does not try its storage folders with a file',
+  D_STOPPING: 'the stand-in exits at once, and tells no FE',
+  D_NO_ROUTE: 'a machine of the lab that is off the network answers nobody',
+  D_OLD_ADDRESS: 'a deploy moves such metadata aside before anybody asks',
+  D_UNKNOWN: 'every fault that a test brings about has a known cause',
   D_NODE_TYPE: 'the stand-in has no compute nodes that run',
   D_REVERSE_LOOKUP:
     'on the one FE of the lab that does not run, older signs of its log are told first, and three at most',

@@ -99,8 +99,8 @@ it('a failure shows the lines of the log that explain it, however many there are
     }),
     'never',
   );
-  expect(text).toMatch(/✗ 10\.0\.0\.12: It was not ready\. E_FE_NOT_READY\n {2}\| x+…\n/);
-  expect(text).toContain('  | … 86 more lines\n  Correct it.\n');
+  expect(text).toMatch(/✗ 10\.0\.0\.12: It was not ready\. E_FE_NOT_READY\n {2}\| x{76}\n {4}x{76}\n {4}x{48}\n/);
+  expect(text).toContain('  | … 88 more lines\n  Correct it.\n');
 });
 
 it.each(['\u001b[2Jgone', 'a\rb', `${'long '.repeat(900)}`])('%j can neither act on the terminal nor fill it', text => {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { screen } from '#deploy/report/screen.ts';
 import { slowAnswer } from '#deploy/world/slow-answer.ts';
 import { unknown, type World } from '#deploy/world/world.ts';
-import { cluster, deployed, stopped } from '../plan/worlds.ts';
+import { cluster, deployed, emptyWorld, stopped } from '../plan/worlds.ts';
 import { reportOf, unasked } from './days.ts';
 
 const desired = cluster([{}, {}, {}]);
@@ -42,6 +42,7 @@ describe('while one machine is off, and the other FEs accept no session', () => 
         away.
       ✗ 10.0.0.1–2: The node did not answer in time: it is busy, waits for a machine
         that is off, or hangs.
+        | no answer within 20 s
         Look again in a minute. If it stays silent, read its \`logs\`, and restart it.
 
       --details shows every step, machine and row.
@@ -64,6 +65,7 @@ describe('while one machine is off, and the other FEs accept no session', () => 
         away.
       ✗ 10.0.0.1–2: The node did not answer in time: it is busy, waits for a machine
         that is off, or hangs.
+        | no answer within 20 s
         Look again in a minute. If it stays silent, read its \`logs\`, and restart it.
       ✗ The cluster: expected the leader's rows, found no FE returned the leader's
         rows.
@@ -88,9 +90,42 @@ it('a slow node is an error of a cluster that is whole otherwise', () => {
 
     ✗ 10.0.0.2: The node did not answer in time: it is busy, waits for a machine
       that is off, or hangs.
+      | no answer within 20 s
       Look again in a minute. If it stays silent, read its \`logs\`, and restart it.
 
     --details shows every step, machine and row.
     "
   `);
+});
+
+describe('after `stop`', () => {
+  const addresses = desired.hosts.map(({ address }) => address);
+  const world = { ...addresses.reduce(withoutNodes, running), cluster: unknown('10.0.0.1:9030 is closed') };
+  const report = reportOf('status', desired, world);
+
+  it('each node has one cause, which the screen tells once', () => {
+    expect(report.diagnoses.map(({ code }) => code)).toEqual(Array(6).fill('D_STOPPED'));
+    expect(status(world)).toMatchInlineSnapshot(`
+      "analytics: no FE leads. 0 of 3 FEs and 0 of 3 BEs run.
+
+      MACHINE   FE    BE    RELEASE  DISK  IF IT FAILS
+      10.0.0.1  down  down  ?              it is down already
+      10.0.0.2  down  down  ?              it is down already
+      10.0.0.3  down  down  ?              it is down already
+
+      ✗ 10.0.0.1–3: Somebody stopped it, or the machine was restarted while it was
+        stopped.
+        | its container is exited
+        Run \`npm run repair -- start\`, or deploy.
+      ! A deploy starts 3 FEs and 3 BEs.
+
+      --details shows every step, machine and row.
+      "
+    `);
+  });
+
+  it('the plan does not promise rows that the cluster has already', () => {
+    expect(report.rows).toBeNull();
+    expect(reportOf('plan', desired, emptyWorld(desired)).rows?.changes).toHaveLength(6);
+  });
 });

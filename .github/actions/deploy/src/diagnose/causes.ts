@@ -82,6 +82,12 @@ export const causes: readonly Cause[] = [
     cause: 'Docker could not start its container.',
     todo: 'Fix the error that Docker reports on that machine, then deploy.',
   },
+  {
+    code: 'D_OPEN_FILES',
+    recognise: only('be', inLog(/File descriptor number is less than/)),
+    cause: 'Its container may open fewer files than a BE demands.',
+    todo: 'Raise `ulimits.nofile` in cluster.yaml to `min_file_descriptor_number` or more: 60000, unless `be_conf` sets it.',
+  },
   without(MEMORY, 'D_OOM', outOfMemory, 'The kernel killed it: the machine, or its container, ran out of memory.'),
   without(AVX2, 'D_NO_AVX2', only('be', either(lacks(AVX2), illegalInstruction))),
   {
@@ -95,6 +101,7 @@ export const causes: readonly Cause[] = [
     'D_PORT_TAKEN',
     either(
       takenPort,
+      inLog(/Fail to listen \S+:\d+/),
       // `dint not start correctlr` is no typo of ours: StarRocks 4 spells it so.
       inLog(
         /is already in use\. will exit|Address already in use|BindException|(?:service|server) did not start correctly|server dint not start correctlr|Fail to start BackendService thrift server on port/i,
@@ -118,16 +125,31 @@ export const causes: readonly Cause[] = [
   without(
     STORAGE,
     'D_STORAGE_DISK',
-    only('be', either(inLog(/No space left on device|reach capacity limit|exceed limit usage/i), fullStorage)),
+    // `Capaticy` is StarRocks' own spelling.
+    only(
+      'be',
+      either(
+        inLog(/No space left on device|reach capacity limit|exceed limit usage|Capaticy limit exceeded/i),
+        fullStorage,
+      ),
+    ),
     'A storage disk of the BE is full.',
   ),
+  {
+    code: 'D_STORAGE_UNWRITABLE',
+    recognise: only('be', inLog(/read write test file failed/)),
+    cause: 'The BE cannot write to a storage folder: its disk is full, read-only or broken.',
+    todo: 'Look at that disk with `df -h` and `dmesg` on the machine.',
+  },
   without(SPACE, 'D_ENGINE_DISK', fullEngine),
   {
     code: 'D_CONF',
     recognise: either(
       inLog(
-        /InvalidConfException|no such env variable|Non-existent environment variable|Invalid value of config|error read config file|Failed to parse mem limit/i,
+        /InvalidConfException|no such env variable|Non-existent environment variable|Invalid value of config|Failed to parse mem limit/i,
       ),
+      // This line follows the one that names the key.
+      inLog(/error read config file/),
       whileWaiting(/is not KEY=value|must be (?:a port|an IPv[46] address|0 or 1)/),
     ),
     cause: 'The process does not understand a line of its conf.',
@@ -242,6 +264,12 @@ export const causes: readonly Cause[] = [
     todo: 'Run `ip address` on that machine: the address in cluster.yaml must be on one of its interfaces.',
   },
   {
+    code: 'D_OLD_ADDRESS',
+    recognise: only('fe', inLog(/Conflicting hostnames for replica id/)),
+    cause: 'Its metadata is that of an FE with another address.',
+    todo: 'If the machine has a new address, deploy: the FE joins again under that one.',
+  },
+  {
     code: 'D_NODE_TYPE',
     recognise: inRow(/Unmatched node type/i),
     cause: 'It is registered as a BE and runs as a compute node, or the other way round.',
@@ -281,6 +309,13 @@ export const causes: readonly Cause[] = [
     todo: 'Look again in a minute. If it happens often, look for a slow metadata disk, long pauses of the JVM, or a bad network.',
   },
   without(REACHES, 'D_BLOCKED', shutRoutes),
+  {
+    code: 'D_NO_ROUTE',
+    recognise: evidence =>
+      evidence.node.answers === true ? inRow(/No route to host|Connect timed out/)(evidence) : null,
+    cause: 'It answers on its machine, but the leader does not reach it.',
+    todo: 'Run `npm run doctor`: the network may be cut, or the leader may know an old address for its name.',
+  },
   {
     code: 'D_WAITS_TO_BE_ADDED',
     recognise: either(
@@ -330,15 +365,15 @@ export const causes: readonly Cause[] = [
   },
   {
     code: 'D_FE_NOT_READY',
-    recognise: only(
-      'be',
-      either(
-        ({ v }) => (v.rows === null ? 'no FE answers' : null),
-        whileWaiting(/waiting for the FE cluster|Can't connect to (?:MySQL|server)|ERROR 2003/),
-      ),
-    ),
+    recognise: only('be', whileWaiting(/waiting for the FE cluster|Can't connect to (?:MySQL|server)|ERROR 2003/)),
     cause: 'The BE waits for an FE to register it, and no FE answers.',
     todo: 'Start the FEs first. Check that FE_HOST and FE_QUERY_PORT in its starrocks-be.env name one of them.',
+  },
+  {
+    code: 'D_STOPPING',
+    recognise: evidence => (running(evidence.node) ? inRow(/is shutting down/)(evidence) : null),
+    cause: 'It has told the leader that it stops, and has not come back yet.',
+    todo: 'Look again in a minute.',
   },
   {
     code: 'D_NOT_LISTENING',

@@ -13,7 +13,7 @@ import type { Diagnosis } from './diagnosis.ts';
 import { type Evidence, evidenceOf } from './evidence.ts';
 import { firstError } from './excerpt.ts';
 import { unhealthy } from './questions.ts';
-import { failsByItself } from './signs.ts';
+import { failsByItself, stopped } from './signs.ts';
 import { ofMachine } from './unreached.ts';
 
 /** More causes for one node would only confuse. */
@@ -88,6 +88,7 @@ const VAGUE: ReadonlySet<Diagnosis['code']> = new Set([
   'D_NOT_LISTENING',
   'D_SLOW',
   'D_STARTING',
+  'D_STOPPING',
   'D_STOPPED',
 ]);
 
@@ -108,8 +109,10 @@ function ofNode(evidence: Evidence, change?: string): Diagnosis[] {
     if (seen === null) return [];
     return [{ node: node.key, code, seen, cause, todo: typeof todo === 'string' ? todo : todo(evidence) }];
   });
-  if (!failsByItself(evidence)) return found.length > 0 ? found.slice(0, PER_NODE) : [unknownCause(evidence)];
   const own = found.filter(({ code }) => !CONSEQUENCES.has(code)).slice(0, PER_NODE);
+  // A node that is stopped waits for nobody.
+  if (stopped(evidence) !== null) return own;
+  if (!failsByItself(evidence)) return found.length > 0 ? found.slice(0, PER_NODE) : [unknownCause(evidence)];
   return change === undefined ? own : own.map(one => afterChange(one, change));
 }
 

@@ -14,7 +14,10 @@ const BEGINS = /-entrypoint: |StarRocks FE starting, version|^start time: |^usin
 /** Lines of an FE and of a BE, which have a level. */
 const LEVELLED = /^\S+ \S+ (?:DEBUG|INFO|WARN|ERROR|FATAL) |^[IWEF]\d{4,8} /;
 const SEVERE = /^\S+ \S+ (?:ERROR|FATAL) |^[EF]\d{4,8} /;
-const FRAME = /^\s+(?:at |\.\.\. \d+ more)/;
+/** Of Java, and of a BE. */
+const FRAME = /^\s+(?:at |\.\.\. \d+ more|@ +0x)/;
+/** A BE logs one step of a normal stop as an error, and its start script tries to raise the limit of open files. */
+const HARMLESS = /\] (?:BE|CN) exit step \d+: |: ulimit: open files: /;
 /** Our entrypoints explain why they start nothing; all their other lines belong to every start. */
 const ENTRYPOINT = /-entrypoint: /;
 const AS_USUAL = /-entrypoint: (?:waiting|founding|joining|starting) /;
@@ -23,6 +26,7 @@ const COMPLAINT =
   /Exception|\b(?:error|fatal|fail(?:ed|ure)?|invalid|cannot|could not|denied|refused|unrecognized|aborted|sig[a-z]{3,4})\b/i;
 
 function explains(line: string): boolean {
+  if (HARMLESS.test(line)) return false;
   if (ENTRYPOINT.test(line)) return !AS_USUAL.test(line);
   return LEVELLED.test(line) ? SEVERE.test(line) : !FRAME.test(line) && COMPLAINT.test(line);
 }
@@ -40,7 +44,7 @@ function lastTrouble(text: string): string[] {
 }
 
 /** Removes numbers, because times and counters differ between two lines that say the same. */
-const withoutNumbers = (line: string): string => line.replace(/\d+/g, '');
+export const withoutNumbers = (line: string): string => line.replace(/\d+/g, '');
 
 /**
  * Returns the lines of a log that explain why a node exits or does not start: the errors of its last failed start, each
@@ -63,6 +67,25 @@ export function excerpt(text: string): string[] {
 const framesAfter = (lines: readonly string[], at: number): number[] =>
   Array.from({ length: FRAMES }, (_, index) => at + 1 + index).filter(index => FRAME.test(lines[index] ?? ''));
 
+/** Ends the line that leads to the excerpt of a node's log, among the details of a problem. */
+export const FROM_ITS_LOG = '; from its log:';
+
+/** Lines at the end of a log without an error. */
+const GIST = 3;
+
+/**
+ * Returns the details of a problem for a page that has room for the first few only. Of logs, that is the excerpt of the
+ * first node from its first error on, or else its end.
+ */
+export function gist(detail: readonly string[]): readonly string[] {
+  const [lead, ...rest] = detail;
+  if (lead?.endsWith(FROM_ITS_LOG) !== true) return detail;
+  const next = rest.findIndex(line => line.endsWith(FROM_ITS_LOG));
+  const lines = (next < 0 ? rest : rest.slice(0, next)).filter(line => !FRAME.test(line));
+  const error = lines.findIndex(explains);
+  return [lead, ...lines.slice(error < 0 ? -GIST : error)];
+}
+
 /** Returns the first error of the last start that failed; null if there is none. */
 export function firstError(text: string): string | null {
   const line = lastTrouble(text).find(explains);
@@ -82,6 +105,6 @@ const NORMAL_END =
  */
 export function endedNormally(text: string): boolean {
   const lines = lastTrouble(text);
-  const last = lines.findLastIndex(line => SEVERE.test(line) || (ENTRYPOINT.test(line) && explains(line)));
+  const last = lines.findLastIndex(line => (SEVERE.test(line) || ENTRYPOINT.test(line)) && explains(line));
   return last >= 0 && lines.slice(last).some(line => NORMAL_END.test(line));
 }

@@ -30,3 +30,9 @@ export function lineWith(text: string, sign: RegExp): string | null {
   const line = text.split('\n').findLast(one => sign.test(one));
   return line === undefined ? null : line.trim().slice(0, 300);
 }
+
+/** Time, thread and place in the source, which a BE and an FE write before each message. */
+const STAMP = /\b[IWEF]\d{4,8} [\d:.]+ +(?:\d+ )?\S+:\d+\] |\b\d{4}-\d\d-\d\d \S+ [A-Z]{4,5} \([^[]*\) \[[^\]]*\] /;
+
+/** Leaves the message, for a narrow page: the stamp alone fills most of a line. */
+export const withoutStamp = (line: string): string => line.replace(STAMP, '');

@@ -84,8 +84,10 @@ const KILLED = { fe: /\(java\)/, be: /\(starrocks_be\)/ };
 export function outOfMemory(evidence: Evidence): string | null {
   const state = stateOf(evidence);
   const code = state?.exit_code ?? evidence.node.container?.exit?.code;
-  if (state?.oom_killed ?? evidence.node.container?.exit?.oom_killed)
-    return `the container exited with ${code}, OOMKilled`;
+  if (state?.oom_killed ?? evidence.node.container?.exit?.oom_killed) {
+    // The exit code is 0 once Docker has started the container again.
+    return code ? `the container exited with ${code}, OOMKilled` : 'Docker says OOMKilled';
+  }
   const last = fact(evidence, 'last_oom_kill');
   return code === 137 && KILLED[evidence.node.service.kind].test(last)
     ? `the container exited with 137, and the kernel log says: ${last}`

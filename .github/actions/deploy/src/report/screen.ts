@@ -1,6 +1,9 @@
-import { causeText } from '../diagnose/diagnosis.ts';
+import { plural } from '#compiler/diagnostics/counted.ts';
+import { causeText, type Diagnosis } from '../diagnose/diagnosis.ts';
+import { gist, withoutNumbers } from '../diagnose/excerpt.ts';
+import { withoutStamp } from '../diagnose/log-lines.ts';
+import type { Problem } from '../error.ts';
 import type { Review } from '../review/review.ts';
-import { visible } from '../safe-text/visible.ts';
 import { span } from '../verify/time-span.ts';
 import { addressAt } from './address-in-text.ts';
 import { addressRange } from './address-range.ts';
@@ -13,15 +16,15 @@ import { plannedStep } from './planned-step.ts';
 import { stopsAll } from './question.ts';
 import type { RunReport, WaveReport } from './run-report.ts';
 import { alsoOn, sameProblems } from './same-problems.ts';
-import { fitting } from './table.ts';
 import { isBad, verdict } from './verdict.ts';
-import { COLUMNS, marked, wrapped } from './wrapped.ts';
+import { marked, wrapped } from './wrapped.ts';
 
 /** Lines of the smallest terminal, without those that a question and the next prompt take. */
 const LINES = 21;
 const PHASES = 6;
-/** Log lines for one problem. */
-const DETAIL = 4;
+/** Lines of the screen for the details of one problem, and for one line of them. */
+const DETAIL = 6;
+const ONE_DETAIL = 3;
 
 type Mark = 'bad' | 'warning' | 'fact';
 
@@ -113,20 +116,26 @@ const effectsOf = (waves: readonly WaveReport[]): Note[] => {
 const mostLikely = (all: RunReport['diagnoses']): RunReport['diagnoses'] =>
   all.filter(({ node }, at) => all.findIndex(other => other.node === node) === at);
 
+/** Nodes share a note if the same was seen of them. The cause of a whole machine says itself what was seen. */
+function asProblem({ node, seen, cause, todo }: Diagnosis): Problem {
+  const [host = node, service] = node.split('/');
+  const sign = service === undefined ? [] : [withoutStamp(seen)];
+  const message = service === undefined ? causeText({ seen, cause }) : cause;
+  return { code: 'E_VERIFY', host, step: withoutNumbers(sign.join()), message, hint: todo, detail: sign };
+}
+
 const UNCOMMITTED = 'This change is in no commit: the next deploy from main takes it back.';
 
 function notesOf(report: RunReport, plan: readonly WaveReport[]): Note[] {
   const { diagnoses, findings, headline, waiting = [], machines } = report;
-  const causes = sameProblems(
-    mostLikely(diagnoses).map(({ node, seen, cause, todo }) => ({
-      ...{ code: 'E_VERIFY', host: node.split('/')[0] ?? node, step: node.split('/')[1] ?? null },
-      ...{ message: causeText({ seen, cause }), hint: todo },
-    })),
-  );
+  const causes = sameProblems(mostLikely(diagnoses).map(asProblem));
   const told = new Set(causes.flatMap(({ hosts }) => hosts));
   const isTold = (host: string | null): boolean => host !== null && told.has(host);
-  // That no FE leads is what the lost majority causes.
-  const isToldByCause = diagnoses.some(({ code }) => code === 'D_QUORUM_LOST');
+  // That no FE leads is what the lost majority causes, or the stop of all FEs.
+  const isStopped =
+    diagnoses.some(({ code }) => code === 'D_STOPPED') &&
+    machines?.every(({ fe }) => fe === null || fe === 'down') === true;
+  const isToldByCause = isStopped || diagnoses.some(({ code }) => code === 'D_QUORUM_LOST');
   const differing = findings
     .filter(({ node, kind }) => !isTold(node?.split('/')[0] ?? null) && !(isToldByCause && kind === 'unknown'))
     .map(({ node, severity, expected, found, hint }) =>
@@ -138,7 +147,9 @@ function notesOf(report: RunReport, plan: readonly WaveReport[]): Note[] {
     );
   return [
     ...(report.uncommitted === true && plan.length > 0 ? [note('warning', UNCOMMITTED)] : []),
-    ...causes.map(({ problem, hosts }) => note('bad', located(problem.message, hosts), problem.hint)),
+    ...causes.map(({ problem, hosts }) =>
+      note('bad', located(problem.message, [...new Set(hosts)]), problem.hint, problem.detail),
+    ),
     ...sharedNotes(
       'bad',
       // Only a problem has the log of a failed step.
@@ -188,10 +199,20 @@ const first = (count: number, lines: readonly string[]): readonly string[] =>
 
 function noteLines({ mark, text, todo, detail }: Note, paint: (style: Style, text: string) => string): string[] {
   const [sign, tint] = MARKS[mark];
-  const excerpt = detail.slice(0, DETAIL).map(line => fitting(`  | ${visible(line)}`, COLUMNS));
-  const more = detail.length > DETAIL ? [`  | … ${detail.length - DETAIL} more lines`] : [];
   const next = todo === '' ? [] : wrapped(todo, 2);
-  return [...marked(paint(tint, sign), text), ...[...excerpt, ...more, ...next].map(line => paint('dim', line))];
+  return [...marked(paint(tint, sign), text), ...[...detailLines(detail), ...next].map(line => paint('dim', line))];
+}
+
+/** Shows fewer lines rather than parts of lines: the cause often stands at the end of one. */
+function detailLines(detail: readonly string[]): string[] {
+  const shown: string[][] = [];
+  for (const line of gist(detail)) {
+    const [head = '', ...rest] = first(ONE_DETAIL, wrapped(withoutStamp(line).trim(), 4));
+    if (shown.flat().length + 1 + rest.length > DETAIL) break;
+    shown.push([`  | ${head.trimStart()}`, ...rest.map(part => `    ${part.trimStart()}`)]);
+  }
+  const left = detail.length - shown.length;
+  return [...shown.flat(), ...(left > 0 ? [`  | … ${plural(left, 'more line')}`] : [])];
 }
 
 function phaseLines(waves: readonly WaveReport[]): string[] {

@@ -2,6 +2,7 @@ import { endedNormally } from '../diagnose/excerpt.ts';
 import type { Problem } from '../error.ts';
 import type { Node } from '../world/situation.ts';
 import type { Fleet } from './contract.ts';
+import { FIND_THE_CAUSE } from './explained.ts';
 
 /** Restarts of a container after which its node may count as crashing. */
 const RESTARTS = 3;
@@ -57,5 +58,5 @@ const crashing = ({ key, host, container }: Node, ends: number): Problem => ({
   host: host.address,
   step: 'wait',
   message: `${key} stops soon after each start: ${ends} times while this run waited for it${container?.exit === undefined ? '' : `, the last time with exit code ${container.exit.code}`}.`,
-  hint: 'Read the log lines below, fix what they say, and deploy again.',
+  hint: FIND_THE_CAUSE,
 });

@@ -1,6 +1,6 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import { causeInLog } from '../diagnose/diagnose.ts';
-import { excerpt } from '../diagnose/excerpt.ts';
+import { excerpt, FROM_ITS_LOG } from '../diagnose/excerpt.ts';
 import type { Problem } from '../error.ts';
 import { isTool } from '../world/place.ts';
 import type { Node, View } from '../world/situation.ts';
@@ -16,11 +16,19 @@ export const waitedFor = ({ hosts, service }: Extract<Next, { kind: 'wait' }>, v
     node => hosts.includes(node.host.address) && (service === null || node.service.kind === kindOf(service)),
   );
 
+/** The advice for a node that does not come up, until a cause is known. */
+export const FIND_THE_CAUSE = 'Find the cause with `npm run repair -- diagnose` and `logs`, fix it, and deploy again.';
+
 /** Number of nodes whose log is shown. */
 const SHOWN = 3;
 
 /** Adds the rows, containers, log lines and likely causes of these nodes to a problem. */
-export async function explained(fleet: Fleet, problem: Problem, nodes: readonly Node[], v: View): Promise<Problem> {
+export async function explained(
+  fleet: Pick<Fleet, 'logs'>,
+  problem: Problem,
+  nodes: readonly Node[],
+  v: View,
+): Promise<Problem> {
   const detail: string[] = [];
   const causes: string[] = [];
   for (const node of nodes.slice(0, SHOWN)) {
@@ -29,7 +37,8 @@ export async function explained(fleet: Fleet, problem: Problem, nodes: readonly 
     const log = await fleet.logs(node.host.address, node.service.name).catch(() => '');
     const found = causeInLog(v, node, log);
     if (found !== null) causes.push(`${node.key}: ${found.cause} ${found.todo}`);
-    detail.push(`${node.key}: ${row}; container ${state}; from its log:`, ...excerpt(log));
+    const lines = excerpt(log);
+    detail.push(`${node.key}: ${row}; container ${state}${lines.length > 0 ? FROM_ITS_LOG : ''}`, ...lines);
   }
   const why = v.world.cluster.known ? '' : ` ${v.world.cluster.reason}.`;
   const hint = causes.length === 0 ? problem.hint : [...causes, 'Then deploy again.'].join(' ');

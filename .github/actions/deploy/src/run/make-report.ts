@@ -14,7 +14,7 @@ import { VERBS } from '../verbs.ts';
 import { isLateBackup } from '../verify/backups.ts';
 import { monitoringRows, proxyRows } from '../verify/tools.ts';
 import { type RowContract, rowContract } from '../world/row-contract.ts';
-import { convergeAll } from '../world/situation.ts';
+import { convergeAll, lookAt, neverRan } from '../world/situation.ts';
 import { failures, RESTARTS, type Step, stepTitle } from '../world/step.ts';
 import type { World } from '../world/world.ts';
 import type { Machines } from './fleet.ts';
@@ -54,7 +54,7 @@ export function runReport(options: Asked, machines: Pick<Machines, 'unreached'>,
     ...(VERBS[options.mode].kind === 'observe' &&
       state.world !== null && { machines: declaredMachines(cluster, state.world, state.thin_tables) }),
     waves: waves(options, state),
-    rows: contract(state),
+    rows: contract(cluster, state),
     timeline: state.plan === null || state.records.length > 0 ? [] : timeline(state.plan.waves),
     hosts: hostReports(options, machines, state),
     steps: stepReports(state),
@@ -101,8 +101,12 @@ function waves({ desired }: Asked, { plan }: RunState): WaveReport[] {
   }));
 }
 
-const contract = ({ plan, before }: RunState): RowContract | null =>
-  plan === null || before === null || plan.waves.length === 0 ? null : rowContract(before, plan.end);
+function contract(desired: ClusterJson, { plan, before }: RunState): RowContract | null {
+  if (plan === null || before === null || plan.waves.length === 0) return null;
+  // A cluster without a leader has rows too, but nobody has seen them.
+  const isKnown = before.cluster.known || lookAt(desired, before).frontends.every(neverRan);
+  return isKnown ? rowContract(before, plan.end) : null;
+}
 
 function outcome(options: Asked, state: RunState): RunOutcome {
   const { problems, findings, plan, records } = state;

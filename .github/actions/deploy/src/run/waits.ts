@@ -1,6 +1,7 @@
 import type { Problem } from '../error.ts';
 import type { Next } from '../world/step.ts';
 import type { World } from '../world/world.ts';
+import { FIND_THE_CAUSE } from './explained.ts';
 
 /** How often a machine is looked at while something is waited for. */
 const MACHINE_POLL_MS = 2000;
@@ -28,7 +29,7 @@ export class Waits {
       message: `Timed out after ${limit_seconds} s waiting until ${reason}${left > 0 ? `: ${left} tablets are unhealthy` : ''}.`,
       hint: onlyTablets
         ? "StarRocks has repaired none of them in that time. Find the cause with `SHOW PROC '/statistic'` and `ADMIN SHOW REPLICA STATUS`, then deploy again."
-        : 'Read the log lines below, fix what they say, and deploy again.',
+        : FIND_THE_CAUSE,
     };
   }
 

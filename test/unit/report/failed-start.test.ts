@@ -1,0 +1,78 @@
+import { expect, it } from 'vitest';
+import { screen } from '#deploy/report/screen.ts';
+import { explained } from '#deploy/run/explained.ts';
+import { Waits } from '#deploy/run/waits.ts';
+import { lookAt } from '#deploy/world/situation.ts';
+import { FEW_FILES, WRONG_VALUE } from '../diagnose/failed-starts.ts';
+import { BE, desired, diagnosed, worldWith } from '../diagnose/sick.ts';
+import { report } from './sample.ts';
+
+const crashing = { container: { state: 'restarting', health: 'starting', restarts: 6 } } as const;
+
+/** The screen of a deploy that has waited in vain for a BE with this log. */
+async function failedDeploy(log: string): Promise<string> {
+  const v = lookAt(desired, worldWith(BE, crashing));
+  const wait = { reason: `the leader shows ${BE} alive`, hosts: ['10.0.0.2'], limit_seconds: 0 };
+  const over = new Waits().over({ kind: 'wait', service: 'starrocks-be', ...wait });
+  if (over === null) throw new Error('the wait goes on');
+  const nodes = v.backends.filter(({ key }) => key === BE);
+  const problem = await explained({ logs: async () => log }, over, nodes, v);
+  return screen(report({ outcome: 'failed', problems: [problem] }), 'never');
+}
+
+it('the screen of a failed start shows the whole line that names the cause, and what to change', async () => {
+  expect(await failedDeploy(FEW_FILES)).toMatchInlineSnapshot(`
+    "analytics: deploy failed on 10.0.0.2: Timed out after 0 s waiting until the
+    leader shows 10.0.0.2/starrocks-be alive.
+
+    ✗ Timed out after 0 s waiting until the leader shows 10.0.0.2/starrocks-be
+      alive. E_NOT_READY
+      | 10.0.0.2/starrocks-be: Alive=false; container restarting, starting; from its
+        log:
+      | File descriptor number is less than 60000. Please use (ulimit -n) to set a
+        value equal or greater than 60000
+      | file descriptors limit is too small
+      | … 5 more lines
+      10.0.0.2/starrocks-be: Its container may open fewer files than a BE demands.
+      Raise \`ulimits.nofile\` in cluster.yaml to \`min_file_descriptor_number\` or
+      more: 60000, unless \`be_conf\` sets it. Then deploy again.
+
+    --details shows every step, machine and row.
+    "
+  `);
+});
+
+it('lines before the first error make room for it', async () => {
+  expect(await failedDeploy(WRONG_VALUE)).toContain(
+    " log:\n  | Invalid value of config 'be_service_threads': ' 1.5'\n  | error read config file.\n",
+  );
+});
+
+it('of a log without an error, the screen shows the end', async () => {
+  const log = Array.from({ length: 20 }, (_, at) => `step ${at + 1}`).join('\n');
+  expect(await failedDeploy(log)).toContain(' log:\n  | step 18\n  | step 19\n  | step 20\n  | … 17 more lines\n');
+});
+
+it('without a line of the log, the screen announces none', async () => {
+  expect(await failedDeploy('')).toMatchInlineSnapshot(`
+    "analytics: deploy failed on 10.0.0.2: Timed out after 0 s waiting until the
+    leader shows 10.0.0.2/starrocks-be alive.
+
+    ✗ Timed out after 0 s waiting until the leader shows 10.0.0.2/starrocks-be
+      alive. E_NOT_READY
+      | 10.0.0.2/starrocks-be: Alive=false; container restarting, starting
+      Find the cause with \`npm run repair -- diagnose\` and \`logs\`, fix it, and
+      deploy again.
+
+    --details shows every step, machine and row.
+    "
+  `);
+});
+
+it('`diagnose` shows what it has seen, also where it knows no cause', () => {
+  const log = 'F20261226 07:49:09.475435 139980530626944 starrocks_main.cpp:263] All disks are broken, exit';
+  const diagnoses = diagnosed(BE, { ...crashing, log });
+  expect(screen(report({ mode: 'diagnose', outcome: 'differs', diagnoses }), 'never')).toContain(
+    '✗ 10.0.0.2: The process exits soon after each start.\n  | 6 restarts: All disks are broken, exit\n',
+  );
+});
