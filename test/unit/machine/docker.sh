@@ -57,6 +57,7 @@ case $1 in
   update)
     [ ! -e "$FAKE/no-update" ] || { cat "$FAKE/no-update" >&2; exit 1; }
     ;;
+  top) cat "$FAKE/top" ;;
   rm) rm -r "$box/$2" ;;
   logs) echo "out of $4"; echo "err of $4 tells $SECRET" >&2 ;;
   compose)

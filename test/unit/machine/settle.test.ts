@@ -77,6 +77,22 @@ describeOnMachines(shells, 'a machine whose FE has taken over settings, in', she
     expect(machine.read('state/declined')).toBe(`starrocks-fe ${LABEL} ${FE_DIGEST}\n`);
   });
 
+  it.each([
+    ['takes a memory limit that its processes leave room below', { top: 'PID RSS\n7 900\n9 1000000\n' }, 'live'],
+    ['needs a restart for a limit that would kill it', { top: 'PID RSS\n7 1000000\n9 1000000\n' }, 'declined'],
+    ['needs a restart for a limit if nobody knows how much it uses', {}, 'declined'],
+    ['needs a restart for a limit that Docker refuses', { top: 'PID RSS\n7 900\n', 'no-update': 'no' }, 'declined'],
+  ])('%s', async (_, docker, record) => {
+    const { machine, session, seen } = await running();
+    for (const [name, text] of Object.entries(docker)) machine.set(name, text);
+    await session.run({ kind: 'limitMemory', ...seen, expects: LABEL, digest: FE_DIGEST, bytes: 2 ** 31 });
+    expect(machine.read(`state/${record}`)).toBe(`starrocks-fe ${LABEL} ${FE_DIGEST}\n`);
+    const isAsked = machine
+      .said('calls')
+      ?.includes('update|--memory|2147483648|--memory-swap|4294967296|starrocks-fe|');
+    expect(isAsked).toBe(record === 'live' || 'no-update' in docker);
+  });
+
   it('makes a new container if it is to have its old settings again by a restart', async () => {
     const { machine, session, settle, seen } = await running();
     await session.run(settle);

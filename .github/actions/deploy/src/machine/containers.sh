@@ -307,6 +307,23 @@ do_decline() {
   record declined "$1" "${label:-$2}" "$3" || die "$dir/state/declined cannot be written"
 }
 
+# limitMemory SERVICE EXPECTED DIGEST BYTES MARKER: changes the limit of the running container. Twice as much with swap is
+# what Docker gives to a new one.
+do_limitMemory() {
+  is_seen "$1" "$2"
+  if fits "$1" "$4" && docker update --memory "$4" --memory-swap $(($4 * 2)) "$1"; then
+    counts_for "$1" "$3"
+    mark "$5"
+  else
+    do_decline "$1" "$2" "$3"
+  fi
+}
+
+# fits SERVICE BYTES: succeeds if its processes leave a tenth of that free. Linux kills them if the limit falls below them.
+fits() {
+  docker top "$1" -o pid,rss | awk -v limit="$2" 'NR > 1 { used += $2 * 1024 } END { exit !(used > 0 && used < limit * 0.9) }'
+}
+
 has_run_since() { # SERVICE TIME
   started=$(docker inspect --format '{{.State.StartedAt}}' "$1" 2>"$tmp/said") || die "$(cat "$tmp/said")"
   [ "$started" = "$2" ] || die "E_SWAP $1 has started at $started, after its settings were changed"

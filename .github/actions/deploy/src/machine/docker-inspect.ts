@@ -43,6 +43,7 @@ interface Inspected {
     readonly NetworkMode?: string;
     readonly RestartPolicy?: { readonly Name?: string };
     readonly ExtraHosts?: readonly string[] | null;
+    readonly Memory?: number;
     readonly NanoCpus?: number;
     readonly CpuQuota?: number;
     readonly CpuPeriod?: number;
@@ -147,6 +148,7 @@ export function inspectedContainers(
       lines.find(line => line.service === service && line.label === label)?.digest;
     const declines = digestOf(declined);
     const changes = changingIn(changing, `${service} ${one.State.StartedAt}`);
+    const memory = one.HostConfig?.Memory ?? 0;
     const mounts = Object.fromEntries(one.Mounts.map(mount => [mount.Destination, mount.Source]));
     return {
       id: one.Id,
@@ -163,6 +165,7 @@ export function inspectedContainers(
         health: one.State.Health?.Status ?? 'none',
         started_at: one.State.StartedAt,
         restarts: one.RestartCount,
+        ...(memory > 0 && { memory }),
         ...exitOf(one.State),
         mounts,
       },

@@ -100,6 +100,13 @@ const words: { readonly [Kind in OnMachine['kind']]: Words<Kind> } = {
     ...[service, expects, started_at, digest, host.digest, marker(deployed), path],
   ],
   decline: ({ service, expects, digest }) => [service, expects, digest],
+  limitMemory: ({ service, expects, digest, bytes }, _, deployed) => [
+    service,
+    expects,
+    digest,
+    String(bytes),
+    marker(deployed),
+  ],
   restart: operation => [operation.service, operation.expects, String(exitSeconds(operation))],
   stop: operation => [operation.service, operation.expects, String(exitSeconds(operation))],
   removeContainer: ({ service, expects }) => [service, expects],

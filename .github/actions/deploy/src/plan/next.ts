@@ -33,6 +33,7 @@ import {
 } from '../rules/leave.ts';
 import { refreshFiles, rememberPeers, setLocations, setSettings } from '../rules/live.ts';
 import { giveUpLostDisks, stopWithoutData } from '../rules/lost-disks.ts';
+import { limitMemory } from '../rules/memory.ts';
 import { copyData, leaveOldData } from '../rules/move-data.ts';
 import { takeNewAddresses } from '../rules/new-address.ts';
 import { prepare } from '../rules/prepare.ts';
@@ -106,6 +107,8 @@ const CONVERGE: readonly Rule[] = [
   startFrontendsThatAreDown,
   registerFrontends,
   awaitFrontends,
+  // A new node needs the memory that others of its machine give up.
+  limitMemory,
   addNodes,
   replaceLostBackends,
   giveUpLostDisks,

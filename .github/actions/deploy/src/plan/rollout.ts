@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { awaitsMemory } from '../rules/memory.ts';
 import { rollBackends } from '../rules/roll.ts';
 import { isTrial, towardsRelease } from '../rules/upgrade.ts';
 import { afterHeartbeats, withHealth } from '../world/after-heartbeats.ts';
@@ -23,7 +24,7 @@ interface Rollout {
 export function rollout(v: View, first: Decision): Rollout | null {
   const differ = v.backends.filter(stale);
   if (v.request.intent !== 'converge' || isTrial(v)) return null;
-  if (differ.some(node => movesOf(node.service, node.machine).length > 0)) return null;
+  if (differ.some(node => movesOf(node.service, node.machine).length > 0 || awaitsMemory(v, node))) return null;
   // The drain of a BE that stays is cancelled once it has its new definition.
   if (!differ.every(node => up(node, v.memory) && node.row?.system_decommissioned === false)) return null;
   if (!isDeepStrictEqual(rollBackends(v, differ, towardsRelease(v)), first)) return null;

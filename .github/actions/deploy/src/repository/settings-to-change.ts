@@ -1,13 +1,14 @@
 import { changedSettings, isConf } from '../world/changed-settings.ts';
 import { liveChanges } from '../world/live-changes.ts';
-import type { World } from '../world/world.ts';
+import { memoryChanges } from '../world/memory-changes.ts';
+import { containerAt, nodeKey, type World } from '../world/world.ts';
 import type { Desired } from './desired.ts';
 
 /** Compares the conf files and env files on the machines with those of this deploy. */
 export function settingsToChange(
   { cluster, files, digests: known = new Map() }: Desired,
   { hosts }: World,
-): Pick<World, 'changed_settings' | 'live_changes'> {
+): Pick<World, 'changed_settings' | 'live_changes' | 'memory_changes'> {
   const wanted = (address: string, path: string) => files.get(address)?.get(path)?.toString('utf8');
   const now = (address: string, path: string) => {
     const machine = hosts[address];
@@ -20,8 +21,11 @@ export function settingsToChange(
       return change === '' ? [] : [[`${address}/${path}`, change] as const];
     }),
   );
+  const limitNow = (address: string, { name }: { readonly name: string }): number =>
+    containerAt(hosts, nodeKey(address, name))?.memory ?? 0;
   return {
     changed_settings: Object.fromEntries(changed),
     live_changes: liveChanges(cluster, { wanted, now, known }, { hosts }),
+    memory_changes: memoryChanges(cluster, { wanted, now, limitNow, known }, { hosts }),
   };
 }

@@ -6,6 +6,7 @@ import { type Impact, impacts } from '../plan/impact.ts';
 import { makePlan } from '../plan/plan.ts';
 import { type Bar, timeline } from '../plan/timeline.ts';
 import { liveChanges } from '../world/live-changes.ts';
+import { limitIn, memoryChanges } from '../world/memory-changes.ts';
 import { type RowContract, rowContract } from '../world/row-contract.ts';
 import { convergeAll } from '../world/situation.ts';
 import type { Step } from '../world/step.ts';
@@ -100,11 +101,16 @@ export function review(sides: Sides, trust: readonly string[] = []): Review {
 function withSettings(world: World, { head, baseFiles, headFiles }: Sides): World {
   const from = (files: Sides['headFiles']) => (address: string, path: string) =>
     files.get(`${hostFolder(address)}/${path}`);
-  const known = readDigests(headFiles.get(DIGESTS) ?? '');
+  const texts = { wanted: from(headFiles), now: from(baseFiles), known: readDigests(headFiles.get(DIGESTS) ?? '') };
   return {
     ...world,
     changed_settings: settingsBetween(baseFiles, headFiles),
-    live_changes: liveChanges(head, { wanted: from(headFiles), now: from(baseFiles), known }, world),
+    live_changes: liveChanges(head, texts, world),
+    memory_changes: memoryChanges(
+      head,
+      { ...texts, limitNow: (address, service) => limitIn(texts.now(address, '.env'), service) },
+      world,
+    ),
   };
 }
 

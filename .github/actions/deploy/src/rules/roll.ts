@@ -6,6 +6,7 @@ import type { BeNode, FeNode, Node, View } from '../world/situation.ts';
 import { computing, down, drainedEmpty, members, reachable, roleDiffers, stale, up } from '../world/situation.ts';
 import type { Next } from '../world/step.ts';
 import { awaitDrains, drainBackends, removeBackends, untilEmpty } from './leave.ts';
+import { awaitsMemory } from './memory.ts';
 import { heldByOutage, outageOf, withOutage } from './outage.ts';
 import { asItIs, firstOf, notYet, notYetAny, type Roll, type Rule, restartStep, wave } from './rule.ts';
 import { awaitOutageOfRelease, isTrial, releaseWaits, towardsRelease, versionChange } from './upgrade.ts';
@@ -37,7 +38,7 @@ export function drainWhatIsInTheWay(v: View): Next | null {
 
 /** A BE whose data moves goes on until that is copied, which has no use while it may not restart. */
 const dueBackends = (v: View): BeNode[] =>
-  v.backends.filter(node => stale(node) && (!awaitsCopy(node) || heldByOutage(v).has(node)));
+  v.backends.filter(node => stale(node) && !awaitsMemory(v, node) && (!awaitsCopy(node) || heldByOutage(v).has(node)));
 
 /** Restarts BEs before FEs. A downgrade restarts FEs first. */
 export function rollOut(v: View): Next | null {
@@ -45,7 +46,7 @@ export function rollOut(v: View): Next | null {
   const roll = towardsRelease(v);
   const backends = () => rollBackends(v, dueBackends(v), roll);
   // An FE exits if it starts in another role than that of its metadata.
-  const due = v.frontends.filter(node => stale(node) && !roleDiffers(node));
+  const due = v.frontends.filter(node => stale(node) && !roleDiffers(node) && !awaitsMemory(v, node));
   const frontends = () => rollFrontends(v, due, roll);
   const change = versionChange(v);
   if (change === null) return firstOf([backends, frontends], v);

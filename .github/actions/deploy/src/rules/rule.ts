@@ -1,5 +1,6 @@
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { reasonsToRestart } from '#compiler/emit/next-restart.ts';
+import { renderSize } from '#compiler/rules/size.ts';
 import type { Problem } from '../error.ts';
 import { type DataMove, movesOf } from '../world/data-moves.ts';
 import type { Gate } from '../world/gates.ts';
@@ -8,7 +9,7 @@ import { leftBehind } from '../world/place.ts';
 import type { BeNode, FeNode, Node, View } from '../world/situation.ts';
 import { computing, missesData, running, staleFiles, unhealthyBefore, up } from '../world/situation.ts';
 import type { Next, Postponed, Step } from '../world/step.ts';
-import type { Container } from '../world/world.ts';
+import type { Container, MemoryChange } from '../world/world.ts';
 
 /** Returns what comes next, or null to leave that to the next rule. */
 export type Rule = (v: View) => Next | null;
@@ -92,7 +93,7 @@ export const whereTo = (moves: readonly DataMove[]): string =>
  * Names the changed settings, or else the files, and the storage that the service gives up. Without changed files, its
  * Compose part differs.
  */
-export function whatDiffers({ world }: View, { host, service, machine, container }: Node): string {
+export function whatDiffers({ world }: View, { key, host, service, machine, container }: Node): string {
   const stale = new Set(machine === null ? [] : staleFiles(host, machine));
   const own = host.files.filter(file => file.service === service.name && stale.has(file.path)).map(file => file.path);
   const left = container === null ? [] : leftBehind(service, container);
@@ -101,9 +102,14 @@ export function whatDiffers({ world }: View, { host, service, machine, container
   if (own.length > 0 && !settings.includes(undefined)) return `${settings.join(', ')}${without}`;
   const forced = reasonsToRestart(service.name);
   if (forced.length > 0) return `${forced.join(', ')}${without}`;
-  if (own.length === 0) return `its definition differs${without}`;
+  const memory = world.memory_changes?.[key];
+  if (own.length === 0) return `${memory === undefined ? 'its definition differs' : limitText(memory)}${without}`;
   return `${own.join(', ')} ${own.length === 1 ? 'differs' : 'differ'}${without}`;
 }
+
+/** Returns `memory limit 2G → 5G`. */
+export const limitText = ({ before, after }: MemoryChange): string =>
+  `memory limit ${[before, after].map(bytes => (bytes === 0 ? 'none' : renderSize(bytes))).join(' → ')}`;
 
 export const asItIs: Roll = node => ({
   action: 'restart',

@@ -209,6 +209,14 @@ export const machineOperations = {
     text: 'saving that a restart is needed for',
     after: (machine, { service, digest }) => withContainer(machine, service, { declines: digest }),
   }),
+  /**
+   * Give the running container another memory limit, in bytes, and record that it counts for this digest. If its processes
+   * do not fit, or Docker refuses, record that it needs a restart instead.
+   */
+  limitMemory: kind<OnContainer & { readonly digest: string; readonly bytes: number }>({
+    text: 'changing the memory limit of',
+    after: (machine, { service, digest, bytes }) => withContainer(machine, service, { digest, memory: bytes }),
+  }),
   /** Restart the container without a new definition. */
   restart: kind<OnContainer & Stops>({
     text: 'restarting',

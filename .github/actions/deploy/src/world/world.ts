@@ -26,6 +26,8 @@ export interface World {
   readonly changed_settings?: Readonly<Record<string, string>>;
   /** By node key: settings that a running node can take over without a restart. */
   readonly live_changes?: Readonly<Record<string, LiveChange>>;
+  /** By node key: nodes that are to get another share of their machine's memory. */
+  readonly memory_changes?: Readonly<Record<string, MemoryChange>>;
   /** Settings with which BEs have written data that the declared release cannot read. */
   readonly one_way?: readonly string[];
   /** Whether the node itself answers (FE: SQL on its own query_port; BE: GET /api/health), by `address/service`. */
@@ -44,6 +46,14 @@ export interface LiveChange {
   readonly path: string;
   /** Values by name. */
   readonly settings: Readonly<Record<string, string>>;
+}
+
+export interface MemoryChange {
+  /** The limit of the container now and as declared, in bytes; 0 for none. Equal if only the heap or `mem_limit` changes. */
+  readonly before: number;
+  readonly after: number;
+  /** Digest of the container that needs this limit and nothing else; absent if it needs a restart. */
+  readonly from?: string;
 }
 
 /**
@@ -211,6 +221,8 @@ export interface Container {
   /** ISO 8601. */
   readonly started_at: string;
   readonly restarts: number;
+  /** Its limit in bytes; absent if it has none. */
+  readonly memory?: number;
   /** Digest whose settings it has refused to take over, or has not taken; absent if there is none. */
   readonly declines?: string;
   /** Settings that a run has begun to change in its process, and has not recorded yet. */

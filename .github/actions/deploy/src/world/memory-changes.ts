@@ -1,0 +1,61 @@
+import type { BeService, ClusterJson, FeService } from '#compiler/contract/cluster-json.ts';
+import { type KnownDigests, standsFor } from '#compiler/emit/kept-digests.ts';
+import { bePrefix } from '#compiler/emit/service-folders.ts';
+import { Shared } from '#compiler/emit/shared.ts';
+import { textsInFolder } from '#compiler/emit/texts-in-folder.ts';
+import { placesOf } from './place.ts';
+import { containerAt, type MemoryChange, type World } from './world.ts';
+
+type Service = FeService | BeService;
+
+interface Sources {
+  /** Return the text of a machine's file as declared, and as it is there; undefined if that is unknown. */
+  readonly wanted: (address: string, path: string) => string | undefined;
+  readonly now: (address: string, path: string) => string | undefined;
+  /** Returns the limit of the container that runs, in bytes; 0 for none. */
+  readonly limitNow: (address: string, service: Service) => number;
+  /** Digests that earlier releases gave. */
+  readonly known: KnownDigests;
+}
+
+const variableOf = (service: Service): string =>
+  `${service.kind === 'fe' ? 'FE' : bePrefix(service.index)}_CONTAINER_MEMORY`;
+
+const lineOf = (service: Service): RegExp => new RegExp(`^${variableOf(service)}=(\\d+)$`, 'm');
+
+/** Reads the limit of a service's container from the .env of its machine, in bytes; 0 for none. */
+export const limitIn = (env: string | undefined, service: Service): number =>
+  Number(lineOf(service).exec(env ?? '')?.[1] ?? 0);
+
+/** The line of a node's env file that says how much memory its process takes. */
+const shareIn = (env: string | undefined): string | undefined =>
+  /^(?:FE_HEAP_MIB|BE_MEM_LIMIT)=.*$/m.exec(env ?? '')?.[0];
+
+/** Returns the nodes whose share of memory changes, by node key. It does whenever another node of their machine comes or goes. */
+export function memoryChanges(
+  { hosts, version }: ClusterJson,
+  { wanted, now, limitNow, known }: Sources,
+  world: Pick<World, 'hosts'>,
+): Readonly<Record<string, MemoryChange>> {
+  const shared = new Shared();
+  const found: Record<string, MemoryChange> = {};
+  for (const { host, service, key } of placesOf(hosts).all) {
+    const { address } = host;
+    const { name, digest } = service;
+    const from = containerAt(world.hosts, key)?.digest;
+    if (from === undefined || from === digest) continue;
+    const env = wanted(address, '.env') ?? '';
+    const [before, after] = [limitNow(address, service), limitIn(env, service)];
+    const keepsShare = shareIn(now(address, `${name}.env`)) === shareIn(wanted(address, `${name}.env`));
+    if (before === after && keepsShare) continue;
+    const isOf = (one: string, limit: number): boolean => {
+      const texts = new Map(host.files.map(({ path }) => [path, wanted(address, path) ?? '']));
+      texts.set('.env', env.replace(lineOf(service), `${variableOf(service)}=${limit}`));
+      return standsFor(one, textsInFolder(host, name, texts, shared), version, known.get(`${address} ${name}`) ?? []);
+    };
+    // `docker update` cannot take a limit away.
+    const isLive = keepsShare && after > 0 && isOf(from, before) && isOf(digest, after);
+    found[key] = { before, after, ...(isLive && { from }) };
+  }
+  return found;
+}
