@@ -4,7 +4,7 @@ import { machinesOf } from '#deploy/look/machine.ts';
 import type { Loss } from '#deploy/report/machine-table.ts';
 import type { ClusterSeen } from '#deploy/starrocks/cluster-seen.ts';
 import { newBackend } from '#deploy/world/fresh-world.ts';
-import { known, unknown } from '#deploy/world/world.ts';
+import { type BackendRow, known, unknown } from '#deploy/world/world.ts';
 import { backend, cluster, frontend } from './seen.ts';
 
 const losses = (seen: ClusterSeen): string[] => machinesOf(seen).map(machine => worded(lossOf(machine, seen)));
@@ -14,6 +14,15 @@ const PAUSE = 'pause: 2 to 3 s without a leader';
 const NOTHING = 'none: nothing stops';
 const thin = (one: readonly string[], two: readonly string[] = []): Partial<ClusterSeen> => ({
   thin_tables: known({ one_replica: one, two_replicas: two, cut: false }),
+});
+
+const DOWN = 'none: it is down already';
+const unhealthy = (count: number, own = 0): Partial<ClusterSeen> => ({
+  tablets: known({ total: 144, unhealthy: count, own_unhealthy: own }),
+});
+const withBackends = (seen: ClusterSeen, chosen: readonly number[], change: Partial<BackendRow>): ClusterSeen => ({
+  ...seen,
+  backends: seen.backends.map((row, at) => (chosen.includes(at) ? { ...row, ...change } : row)),
 });
 
 const three = cluster(3);
@@ -54,9 +63,35 @@ test.each<[string, ClusterSeen, string[]]>([
     Array.from({ length: 3 }, () => 'loads: no loads into 2 tables'),
   ],
   [
-    'missing replicas leave no reserve',
-    cluster(3, { tablets: known({ total: 9, unhealthy: 2 }) }),
-    Array.from({ length: 3 }, () => 'outage: outage likely: missing replicas'),
+    'unhealthy tablets allow no promise, and are no outage',
+    cluster(3, unhealthy(3)),
+    Array(3).fill('unknown: not known: 3 unhealthy tablets'),
+  ],
+  ["StarRocks' own tables do not count", cluster(3, unhealthy(50, 50)), [PAUSE, NOTHING, NOTHING]],
+  [
+    'a drain counts each tablet that is to move as unhealthy',
+    withBackends(cluster(4, unhealthy(107, 79)), [3], { system_decommissioned: true }),
+    Array(4).fill('unknown: not known while a BE drains'),
+  ],
+  [
+    'a table with one replica is named beside unhealthy tablets too',
+    cluster(3, { ...unhealthy(3), ...thin(['a.b']) }),
+    Array(3).fill('outage: outage of up to 1 table'),
+  ],
+  [
+    'while the tablets of a dead BE are not repaired, they may lose their majority',
+    withBackends(cluster(4, unhealthy(90)), [3], { alive: false }),
+    [...Array(3).fill('loads: loads may fail: a BE is down'), DOWN],
+  ],
+  [
+    'with two dead BEs, they may lose their last replica',
+    withBackends(cluster(5, unhealthy(90)), [3, 4], { alive: false }),
+    [...Array(3).fill('outage: outage possible: 2 BEs are down'), DOWN, DOWN],
+  ],
+  [
+    'a dead BE whose tablets are repaired costs nothing',
+    withBackends(cluster(4), [3], { alive: false }),
+    [PAUSE, NOTHING, NOTHING, DOWN],
   ],
   [
     'tables that nobody saw allow no promise',

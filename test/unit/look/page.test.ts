@@ -79,7 +79,7 @@ test('thirty machines that are alike take a line for each kind', () => {
     '                                                        leader',
     '10.0.0.12–13             follower  1     4.1.8    41 %  nothing stops',
     '10.0.0.14–30 and 9 more            1     4.1.8    41 %  nothing stops',
-    '10.0.0.31                          down  4.1.8    41 %  it is down already',
+    '10.0.0.31                          down  4.1.8          it is down already',
     '',
     '✗ The BE on 10.0.0.31 is down, last seen 2026-12-18 03:54:31 UTC.',
   ]);

@@ -35,7 +35,7 @@ describe('while one machine is off, and the other FEs accept no session', () => 
       MACHINE   FE    BE    RELEASE  DISK  IF IT FAILS
       10.0.0.1  slow  1     3.3.18   41 %  outage: 1 of 3 voting FEs left
       10.0.0.2  slow  1     3.3.18   41 %  outage: 1 of 3 voting FEs left
-      10.0.0.3  down  down  3.3.18   41 %  it is down already
+      10.0.0.3  down  down  3.3.18         it is down already
 
       ✗ 10.0.0.3: The machine does not answer over SSH: it is down, or its network is.
         Look at the machine’s console; set \`maintenance: true\` for it while it is

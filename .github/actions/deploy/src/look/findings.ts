@@ -3,6 +3,7 @@ import { isAtLeast, releaseOf } from '#compiler/releases/order.ts';
 import { UNUSABLE } from '#compiler/releases/release-table.ts';
 import { addressRange } from '../report/address-range.ts';
 import type { ClusterSeen, Settings, StorageDisk } from '../starrocks/cluster-seen.ts';
+import { OWN_DATABASE } from '../starrocks/replicas.ts';
 import { bytes } from '../world/gates.ts';
 import { placeOf } from '../world/row.ts';
 import { type Members, stateOf } from './machine.ts';
@@ -93,13 +94,13 @@ function quorum({ frontends }: ClusterSeen): Finding[] {
 
 function tablets({ tablets: seen }: ClusterSeen): Finding[] {
   if (!seen.known || seen.value.unhealthy === 0) return [];
-  const { unhealthy, total } = seen.value;
+  const { unhealthy, total, own_unhealthy } = seen.value;
+  const count = `${unhealthy} of ${plural(total, 'tablet')} ${unhealthy === 1 ? 'is' : 'are'} unhealthy`;
+  const todo = "Stop no BE until SHOW PROC '/statistic' says UnhealthyTabletNum 0.";
   return [
-    bad(
-      'tablets-unhealthy',
-      `${unhealthy} of ${plural(total, 'tablet')} lack a replica.`,
-      "Stop no BE until SHOW PROC '/statistic' says UnhealthyTabletNum 0.",
-    ),
+    own_unhealthy === unhealthy
+      ? warning('tablets-unhealthy', `${count}, only in StarRocks' own database ${OWN_DATABASE}.`, todo)
+      : bad('tablets-unhealthy', `${count}: a replica is missing, lags behind, or is to move.`, todo),
   ];
 }
 

@@ -41,17 +41,33 @@ function lossOfNodes(machine: Machine, seen: Members): Loss[] {
   const others = [...backends, ...compute_nodes].filter(({ host, alive }) => alive && host !== machine.address);
   const name = machine.backends.length > 0 ? 'BEs' : 'CNs';
   if (others.length === 0) return [{ severity: 'outage', why: `outage: no other ${name} run` }];
-  return machine.backends.some(({ tablet_num }) => tablet_num > 0) ? lossOfTablets(seen) : [];
+  return machine.backends.some(({ tablet_num }) => tablet_num > 0)
+    ? [...lossOfThinTables(seen), ...lossOfUnhealthyTablets(machine, seen)]
+    : [];
 }
 
-function lossOfTablets({ tablets, thin_tables }: Members): Loss[] {
-  if (tablets.known && tablets.value.unhealthy > 0)
-    return [{ severity: 'outage', why: 'outage likely: missing replicas' }];
+function lossOfThinTables({ thin_tables }: Members): Loss[] {
   if (!thin_tables.known) return [{ severity: 'unknown', why: 'not known: tables not seen' }];
   const { one_replica, two_replicas, cut } = thin_tables.value;
   const count = (tables: readonly string[]): string => `${plural(tables.length, 'table')}${cut ? ' or more' : ''}`;
   if (one_replica.length > 0) return [{ severity: 'outage', why: `outage of up to ${count(one_replica)}` }];
   // A load needs more than half of the replicas (write_quorum MAJORITY).
-  if (two_replicas.length > 0) return [{ severity: 'loads', why: `no loads into ${count(two_replicas)}` }];
-  return tablets.known ? [] : [{ severity: 'unknown', why: 'not known: replicas not seen' }];
+  return two_replicas.length > 0 ? [{ severity: 'loads', why: `no loads into ${count(two_replicas)}` }] : [];
+}
+
+/** Nobody has looked at the replicas of unhealthy tablets: only a dead BE shows that some are missing. */
+function lossOfUnhealthyTablets({ address }: Machine, { tablets, thin_tables, backends }: Members): Loss[] {
+  if (!tablets.known) return [{ severity: 'unknown', why: 'not known: replicas not seen' }];
+  const unhealthy = tablets.value.unhealthy - (tablets.value.own_unhealthy ?? 0);
+  if (unhealthy === 0) return [];
+  const dead = backends.filter(({ host, alive, tablet_num }) => !alive && tablet_num > 0 && host !== address);
+  // No machine has two replicas of a tablet.
+  const missing = new Set(dead.map(({ host }) => host)).size;
+  const fewest = thin_tables.known && thin_tables.value.two_replicas.length > 0 ? 2 : 3;
+  const down = dead.length === 1 ? 'a BE is down' : `${dead.length} BEs are down`;
+  if (missing + 1 >= fewest) return [{ severity: 'outage', why: `outage possible: ${down}` }];
+  if (missing > 0) return [{ severity: 'loads', why: `loads may fail: ${down}` }];
+  if (backends.some(({ system_decommissioned }) => system_decommissioned))
+    return [{ severity: 'unknown', why: 'not known while a BE drains' }];
+  return [{ severity: 'unknown', why: `not known: ${plural(unhealthy, 'unhealthy tablet')}` }];
 }

@@ -1,10 +1,11 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { MachineState, NodeCount } from '../report/machine-table.ts';
 import type { ThinTables } from '../starrocks/cluster-seen.ts';
+import { tabletHealth } from '../starrocks/tablet-health.ts';
 import { newBackend, newFrontend } from '../world/fresh-world.ts';
 import { computing, lookAt, type Node, neverRan } from '../world/situation.ts';
 import { isSlow } from '../world/slow-answer.ts';
-import { type BackendRow, type FrontendRow, type Known, known, unknown, type World } from '../world/world.ts';
+import { type BackendRow, type FrontendRow, type Known, unknown, type World } from '../world/world.ts';
 import { releasesOf } from './findings.ts';
 import { lossOf } from './loss.ts';
 import { type Members, machinesOf, type Row, stateOf } from './machine.ts';
@@ -12,7 +13,11 @@ import { type Members, machinesOf, type Row, stateOf } from './machine.ts';
 export const machineStates = (seen: Members): MachineState[] =>
   machinesOf(seen).map(machine => {
     const { address, frontend, backends, compute_nodes } = machine;
-    const used = backends.map(({ raw }) => Number.parseFloat(raw['MaxDiskUsedPct'] ?? '')).filter(Number.isFinite);
+    // The row of a dead BE keeps its last numbers, even if its disk has filled up since.
+    const used = backends
+      .filter(({ alive }) => alive)
+      .map(({ raw }) => Number.parseFloat(raw['MaxDiskUsedPct'] ?? ''))
+      .filter(Number.isFinite);
     return {
       address,
       fe: frontend === null ? null : frontendState(frontend, seen),
@@ -71,11 +76,10 @@ export function declaredMachines(
     const known = node.row ?? newBackend(node.host.address, node.service.ports.heartbeat_service_port);
     return { node, row: asItAnswers(node, known) };
   });
-  const { unhealthy_tablets: unhealthy = null, tablets: total } = v.rows ?? {};
   return machineStates({
     ...{ led: v.rows?.leader != null, frontends, thin_tables, silent },
     backends: nodes.filter(({ node }) => !computing(node)).map(({ row }) => row),
     compute_nodes: nodes.filter(({ node }) => computing(node)).map(({ row }) => row),
-    tablets: unhealthy === null || total == null ? unknown('not asked') : known({ total, unhealthy }),
+    tablets: v.rows === null ? unknown('not asked') : tabletHealth(v.rows),
   });
 }

@@ -41,7 +41,7 @@ export interface MachineState {
   readonly nodes: NodeCount | null;
   /** More than one in the middle of an upgrade. */
   readonly releases: readonly string[];
-  /** The fullest disk of its BEs. */
+  /** The fullest disk of its BEs that run. */
   readonly disk_percent: number | null;
   readonly if_it_fails: Loss;
 }

@@ -13,7 +13,7 @@ export interface ClusterSeen {
   readonly frontends: readonly FrontendRow[];
   readonly backends: readonly BackendRow[];
   readonly compute_nodes: readonly BackendRow[];
-  readonly tablets: Known<{ readonly total: number; readonly unhealthy: number }>;
+  readonly tablets: Known<TabletHealth>;
   readonly thin_tables: Known<ThinTables>;
   /** Of a cluster on object storage; null if it has none. Absent if BEs hold the data. */
   readonly volume?: Known<VolumeSeen | null>;
@@ -25,6 +25,14 @@ export interface ClusterSeen {
   readonly fe_aliases: Settings;
   /** Settings of each BE that differ from StarRocks' defaults, by BackendId. */
   readonly be_settings: Known<Readonly<Record<string, Settings>>>;
+}
+
+export interface TabletHealth {
+  readonly total: number;
+  /** A replica is missing, lags behind, or is to move. StarRocks does not say which, nor where. */
+  readonly unhealthy: number;
+  /** Those of them in `_statistics_`, whose tables a new cluster makes with one replica and then copies (seen). */
+  readonly own_unhealthy?: number;
 }
 
 /** The default storage volume. */

@@ -13,9 +13,10 @@ import { httpGet } from './http-get.ts';
 import { type Account, aboutPassword, login } from './login.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { checkRights } from './rights.ts';
-import { frontendRows, tabletTotals } from './rows.ts';
+import { frontendRows } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
 import { readVolume, type VolumeSettings } from './storage-volume.ts';
+import { type TabletCounts, tabletCounts } from './tablet-health.ts';
 import { withReports } from './tablet-reports.ts';
 import { membersInUtc, SESSION_IN_UTC } from './utc.ts';
 
@@ -230,19 +231,15 @@ async function volumeOf(sql: Sql, { volume }: AskOptions): Promise<Pick<ClusterR
 }
 
 /** Each total is null if the user lacks the privilege OPERATE, which SHOW FRONTENDS does not need. */
-async function totalsOf(
-  sql: Sql,
-  isLeader: boolean,
-  { timeoutMs }: AskOptions,
-): Promise<ReturnType<typeof tabletTotals>> {
+async function totalsOf(sql: Sql, isLeader: boolean, { timeoutMs }: AskOptions): Promise<TabletCounts> {
   const look = async () => {
     // The FE that is asked answers SHOW PROC itself, and a follower may lag.
     if (!isLeader) await sql.query(FORWARD_TO_LEADER);
-    return tabletTotals(await sql.query("SHOW PROC '/statistic'"));
+    return tabletCounts(await sql.query("SHOW PROC '/statistic'"));
   };
   // This statement walks over every tablet: if it is slow, the rows that are already here must not be lost.
   const late = () => new SqlFailure('timeout', 'slow');
-  return deadline(look(), { ms: timeoutMs / 4, late }).catch(() => tabletTotals([]));
+  return deadline(look(), { ms: timeoutMs / 4, late }).catch(() => tabletCounts([]));
 }
 
 async function answersSql(connect: Connect, options: AskOptions): Promise<boolean> {

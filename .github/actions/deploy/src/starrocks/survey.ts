@@ -5,7 +5,7 @@ import { ROOT } from '../world/place.ts';
 import { type BackendRow, type FrontendRow, type Known, known, unknown } from '../world/world.ts';
 import type { ClusterSeen, Settings, StorageDisk, VolumeSeen } from './cluster-seen.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
-import { hasRole, type SqlRow, tabletTotals } from './rows.ts';
+import { hasRole, type SqlRow } from './rows.ts';
 import { SqlReader } from './sql-reader.ts';
 import type { SurveyAccess, SurveyLimits } from './survey-access.ts';
 import {
@@ -22,6 +22,7 @@ import {
   thinTablesStatement,
   volumeStatement,
 } from './survey-statements.ts';
+import { tabletCounts, tabletHealth } from './tablet-health.ts';
 import { thinTablesByProc } from './thin-tables.ts';
 import { membersInUtc, SESSION_IN_UTC } from './utc.ts';
 
@@ -133,11 +134,7 @@ async function tablets(
   const held = backends.reduce((sum, { tablet_num }) => sum + tablet_num, 0);
   if (held > replicas) return unknown(`${held} replicas are too many to count without load`);
   const answer = await reader.ask("SHOW PROC '/statistic'");
-  if (!answer.known) return answer;
-  const { tablets: total, unhealthy_tablets: unhealthy } = tabletTotals(answer.value);
-  return typeof total === 'number' && unhealthy !== null
-    ? known({ total, unhealthy })
-    : unknown('the answer has no totals');
+  return answer.known ? tabletHealth(tabletCounts(answer.value)) : answer;
 }
 
 async function seesEverything(reader: SqlReader, { user }: SurveyAccess): Promise<boolean> {

@@ -1,0 +1,22 @@
+import { type ClusterRows, known, unknown } from '../world/world.ts';
+import type { ClusterSeen } from './cluster-seen.ts';
+import { OWN_DATABASE } from './replicas.ts';
+import { type SqlRow, tabletTotals } from './rows.ts';
+
+export interface TabletCounts
+  extends Pick<ClusterRows, 'unhealthy_tablets' | 'inconsistent_tablets' | 'tablets' | 'replicas'> {
+  /** Those of `unhealthy_tablets` that belong to StarRocks' own database; absent if there are none. */
+  readonly own_unhealthy?: number;
+}
+
+/** Reads the answer to SHOW PROC '/statistic'. */
+export function tabletCounts(rows: readonly SqlRow[]): TabletCounts {
+  const own_unhealthy = Number(rows.find(row => row['DbName'] === OWN_DATABASE)?.['UnhealthyTabletNum']);
+  return { ...tabletTotals(rows), ...(own_unhealthy > 0 && { own_unhealthy }) };
+}
+
+export function tabletHealth(counts: TabletCounts): ClusterSeen['tablets'] {
+  const { tablets: total, unhealthy_tablets: unhealthy, own_unhealthy } = counts;
+  if (total == null || unhealthy === null) return unknown('the answer has no totals');
+  return known({ total, unhealthy, ...(own_unhealthy !== undefined && { own_unhealthy }) });
+}
