@@ -34,6 +34,6 @@ it('a BE that ends at every start is reported long before the limit, with the ca
   expect([outcome, problems.map(one => one.code)]).toEqual(['failed', ['E_NOT_READY']]);
   expect(problems[0]?.message).toMatch(/starrocks-be stops soon after each start: \d+ times/);
   expect(problems[0]?.hint).toContain('The process does not understand a line of its conf.');
-  expect(problems[0]?.detail?.join('\n')).toContain('Invalid value of config item be_service_threads: 1.5');
+  expect(problems[0]?.detail?.join('\n')).toContain("Invalid value of config 'be_service_threads': ' 1.5'");
   expect(diagnoses[0]?.code).toBe('D_CONF');
 });

@@ -73,8 +73,12 @@ describe('BEs of one FE', () => {
       return found.map(({ MAX_VERSION, NUM_ROW }) => `version ${MAX_VERSION}, ${NUM_ROW} rows`);
     };
     expect(await replicas()).toEqual(['version 3, 2 rows', 'version 3, 2 rows']);
+    await fe.sql('ADMIN SET FRONTEND CONFIG ("tablet_sched_max_scheduling_tablets" = "0")');
     late.start('be');
     await untilAlive(late);
+    const ofDatabase = (await fe.sql("SHOW PROC '/statistic'")).find(one => one['DbName']?.endsWith('write_check'));
+    expect([ofDatabase?.['UnhealthyTabletNum'], (await replicas())[0]]).toEqual(['1', 'version 2, 1 rows']);
+    await fe.sql('ADMIN SET FRONTEND CONFIG ("tablet_sched_max_scheduling_tablets" = "10000")');
     await until('its replica is whole', async () => (await replicas()).every(one => one === 'version 3, 2 rows'));
     expect(await replicas()).toHaveLength(3);
   });
@@ -219,12 +223,13 @@ describe('tablets', () => {
     ]);
   });
 
-  it('are unhealthy while their BE is down', async () => {
+  it('stay healthy while their BE is down and nobody writes', async () => {
     const be = site.machine(4);
-    await be.stop('be');
-    await until('they are unhealthy', async () => (await unhealthy()) > 0);
+    await be.kill('be');
+    await until('it is called dead', async () => (await row(be))['Alive'] === 'false');
+    expect(await unhealthy()).toBe(0);
     be.start('be');
-    await until('they are whole again', async () => (await unhealthy()) === 0);
+    await untilAlive(be);
   });
 
   it('leave a decommissioned BE, whose row then goes; a cancelled one stays', async () => {
@@ -313,13 +318,15 @@ describe('a BE by itself', () => {
   it('refuses a variable that is not there, and values that do not parse', async () => {
     expect((await ended('mem_limit = ${NOPE}'))[1]).toContain('Non-existent environment variable: NOPE');
     expect((await ended('mem_limit = 50GB'))[1]).toContain("Failed to parse mem limit from '50GB'");
-    expect((await ended('be_port = many'))[1]).toContain('Invalid value of config item be_port: many');
-    expect((await ended('be_port = many'))[0]).toBe(1);
+    expect((await ended('be_port = many'))[1]).toBe(
+      "Invalid value of config 'be_port': ' many'\nerror read config file. \n",
+    );
+    expect((await ended('be_port = many'))[0]).toBe(255);
   });
 
   it('knows the keys of its release: the others are ignored, whatever they say', async () => {
     await be.install('3.5.12');
-    expect((await ended('arrow_flight_port = none'))[1]).toContain('Invalid value of config item arrow_flight_port');
+    expect((await ended('arrow_flight_port = none'))[1]).toContain("Invalid value of config 'arrow_flight_port'");
     const seen: string[] = [];
     for (const [release, line] of [
       ['3.4.10', 'arrow_flight_port = none'],

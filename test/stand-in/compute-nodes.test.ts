@@ -204,7 +204,10 @@ describe('a compute node by itself', () => {
     await node.kill('cn');
     appendFileSync(node.path('be/conf/cn.conf'), 'be_port = many\n');
     const broken = node.start('cn');
-    expect([await broken.exited, broken.output.trim()]).toEqual([1, 'Invalid value of config item be_port: many']);
+    expect([await broken.exited, broken.output.trim()]).toEqual([
+      255,
+      "Invalid value of config 'be_port': ' many'\nerror read config file.",
+    ]);
     await node.install('3.3.15');
   });
 

@@ -12,7 +12,7 @@ type Type = 'number' | 'text';
 const known: readonly (readonly [names: string, type: Type, since?: string, until?: string])[] = [
   ['be_port be_http_port webserver_port heartbeat_service_port brpc_port starlet_port cluster_id', 'number'],
   ['load_process_max_memory_limit_percent storage_flood_stage_usage_percent sys_log_roll_num', 'number'],
-  ['loop_count_wait_fragments_finish be_service_threads', 'number'],
+  ['loop_count_wait_fragments_finish be_service_threads min_file_descriptor_number', 'number'],
   ['storage_root_path priority_networks mem_limit sys_log_dir sys_log_level sys_log_roll_mode', 'text'],
   ['default_rowset_type spill_local_storage_dir datacache_mem_size datacache_disk_size', 'text'],
   ['arrow_flight_port', 'number', '3.5.0'],
@@ -42,7 +42,7 @@ export function judgeBeConf(
   const bad = keys.find(key => types.get(key) === 'number' && !/^-?\d+$/.test(conf.get(key) ?? ''));
   return {
     unknown: keys.filter(key => !types.has(key)),
-    bad: bad === undefined ? null : `Invalid value of config item ${bad}: ${conf.get(bad)}`,
+    bad: bad === undefined ? null : `Invalid value of config '${bad}': ' ${conf.get(bad)}'`,
   };
 }
 
@@ -56,6 +56,7 @@ const defaults: Readonly<Record<string, string>> = {
   load_process_max_memory_limit_percent: '30',
   loop_count_wait_fragments_finish: '2',
   mem_limit: '90%',
+  min_file_descriptor_number: '60000',
   priority_networks: '',
   spill_local_storage_dir: '${STARROCKS_HOME}/spill',
   storage_flood_stage_usage_percent: '95',
@@ -73,9 +74,11 @@ export const changedSettings = (conf: ReadonlyMap<string, string>): Setting[] =>
 /** What a running BE takes live: the lines of its conf file, then what UPDATE information_schema.be_configs has changed. */
 export class LiveConfig {
   readonly #values: Map<string, string>;
+  readonly #known: ReadonlyMap<string, Type>;
 
   constructor(conf: ReadonlyMap<string, string>, release: string) {
     const names = mutableSettings('be', release);
+    this.#known = typesOf(release);
     this.#values = new Map(names.map(name => [name, conf.get(name) ?? liveDefault('be', name, release) ?? '']));
   }
 
@@ -85,7 +88,10 @@ export class LiveConfig {
 
   /** Returns what the BE says to a name or value that it refuses (configbase.cpp); null if it has taken it. */
   set(name: string, value: string): string | null {
-    if (!this.#values.has(name)) return `'${name}' is not found`;
+    // An unknown name matches no row, which is no error.
+    if (!this.#values.has(name)) return this.#known.has(name) ? `'${name}' is immutable` : null;
+    if (name === 'datacache_disk_size') return 'Local cache is not initialized';
+    if (name === 'datacache_mem_size' && !/^\d+(\.\d+)?[%BKMGT]?$/i.test(value)) return `Parse mem string: ${value}`;
     const kind = confKind('be_conf', name);
     const isNumber = (beFractions.has(name) ? /^-?\d+(\.\d+)?$/ : /^-?\d+$/).test(value);
     // It stores what it could read of a fraction, and then refuses it.

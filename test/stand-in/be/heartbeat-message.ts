@@ -14,6 +14,9 @@ export interface Heartbeat {
   readonly node_type?: NodeType;
 }
 
+/** The error after which the leader calls a BE dead at once. */
+export const SHUTTING_DOWN = 'BE is shutting down';
+
 export type HeartbeatAnswer =
   | { readonly error: string }
   | {

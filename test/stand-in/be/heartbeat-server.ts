@@ -1,10 +1,11 @@
-import { isIP } from 'node:net';
+import { isIP, type Server } from 'node:net';
 import { cpus } from 'node:os';
 import { addressOf } from '../process/host-names.ts';
 import { buildName } from '../process/release.ts';
 import { comparesNodeTypes } from '../releases.ts';
 import { listenJsonLines } from '../wire/json-lines.ts';
 import type { LiveConfig } from './be-config.ts';
+import type { Exit } from './exit.ts';
 import type {
   ConfigAnswer,
   ConfigQuestion,
@@ -13,6 +14,7 @@ import type {
   NodeType,
   Setting,
 } from './heartbeat-message.ts';
+import { SHUTTING_DOWN } from './heartbeat-message.ts';
 import { disksOf, readClusterId, type StoragePath, writeClusterId } from './storage.ts';
 
 export interface BackendProcess {
@@ -27,13 +29,14 @@ export interface BackendProcess {
   readonly started_at: number;
   readonly settings: readonly Setting[];
   readonly live: LiveConfig;
+  readonly exit: Exit;
 }
 
 /**
  * Serves heartbeat_service_port. Obeys only the cluster whose id is in the storage. A compute node writes no id there
  * (heartbeat_server.cpp).
  */
-export async function serveHeartbeats(be: BackendProcess): Promise<void> {
+export function serveHeartbeats(be: BackendProcess): Promise<readonly Server[]> {
   let leader: { readonly host: string; readonly epoch: number; readonly token: string } | null = null;
   let localhost = be.host;
   let clusterId = readClusterId(be.storage);
@@ -53,14 +56,14 @@ export async function serveHeartbeats(be: BackendProcess): Promise<void> {
     return null;
   };
   const answer = (beat: Heartbeat): HeartbeatAnswer => {
-    const error = refusal(beat);
+    const error = be.exit.tellLeader() ? SHUTTING_DOWN : refusal(beat);
     if (error !== null) return { error };
     if (clusterId === null && be.type === 'BE') writeClusterId(be.storage, beat.cluster_id, be.release);
     clusterId = beat.cluster_id;
     leader = { host: beat.leader, epoch: beat.epoch, token: beat.token };
     return report(be);
   };
-  await listenJsonLines(be.addresses, be.ports.heartbeat_port, peer => {
+  return listenJsonLines(be.addresses, be.ports.heartbeat_port, peer => {
     peer.onMessage(message => {
       const question = message as Heartbeat | ConfigQuestion;
       peer.send('names' in question ? configure(be, question) : answer(question));

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
-import { createServer } from 'node:net';
+import { createServer, type Server } from 'node:net';
 import { totalmem } from 'node:os';
 import { parseArgs } from 'node:util';
 import { now } from '../process/clock.ts';
@@ -11,6 +11,7 @@ import { sleep } from '../process/pace.ts';
 import { buildName, readRelease } from '../process/release.ts';
 import { listen } from '../wire/json-lines.ts';
 import { changedSettings, judgeBeConf, LiveConfig } from './be-config.ts';
+import { Exit } from './exit.ts';
 import type { NodeType } from './heartbeat-message.ts';
 import { type BackendProcess, serveHeartbeats } from './heartbeat-server.ts';
 import { beMetrics } from './metrics.ts';
@@ -41,12 +42,15 @@ function fatal(message: string): never {
   process.exit(134);
 }
 
-function fail(message: string): never {
+function fail(message: string, code = 1): never {
   process.stderr.write(`${message}\n`);
-  process.exit(1);
+  process.exit(code);
 }
 
-process.on('SIGTERM', () => process.exit(0));
+const refuseConf = (why: string): never => fail(`${why}\nerror read config file. `, 255);
+
+let onSigterm: () => unknown = () => process.exit(0);
+process.on('SIGTERM', () => onSigterm());
 process.on('SIGINT', () => process.exit(130));
 process.on('uncaughtException', error => fatal(error.stack ?? String(error)));
 
@@ -56,11 +60,11 @@ function readOwnConf(): Map<string, string> {
   try {
     conf = readConf(readFileSync(file, 'utf8'), process.env);
   } catch (error) {
-    if (error instanceof MissingVariable) fail(`Non-existent environment variable: ${error.variable}`);
-    return fail(`Fail to open ${file}\nerror read config file.`);
+    if (error instanceof MissingVariable) refuseConf(`Non-existent environment variable: ${error.variable}`);
+    return refuseConf(`Fail to open ${file}`);
   }
   const { unknown, bad } = judgeBeConf(conf, release);
-  if (bad !== null) fail(bad);
+  if (bad !== null) refuseConf(bad);
   for (const key of unknown) log('WARN', `Ignored unknown config: ${key}`, 'configbase.cpp:240');
   return conf;
 }
@@ -77,6 +81,19 @@ function memLimit(text: string): number {
   return Number(number) * 1024 ** Math.max(0, 'BKMGT'.indexOf(unit.toUpperCase() || 'B'));
 }
 
+/**
+ * A real BE also refuses fewer than 60,000 if be.conf has no such line. The stand-in does not, because the sandbox has the
+ * limits of its user.
+ */
+function checkOpenFiles(conf: ReadonlyMap<string, string>): void {
+  const least = Number(conf.get('min_file_descriptor_number') ?? 0);
+  const [, limit] = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8')) ?? [];
+  if (!(Number(limit) < least)) return;
+  const why = `File descriptor number is less than ${least}. Please use (ulimit -n) to set a value equal or greater than ${least}`;
+  log('ERROR', why, 'storage_engine.cpp:428');
+  fatal('Internal error: file descriptors limit is too small');
+}
+
 function storage(conf: ReadonlyMap<string, string>): readonly StoragePath[] {
   try {
     return openStorage(conf.get('storage_root_path') ?? `${home}/storage`, type);
@@ -87,6 +104,7 @@ function storage(conf: ReadonlyMap<string, string>): readonly StoragePath[] {
 
 async function main(): Promise<void> {
   const conf = readOwnConf();
+  checkOpenFiles(conf);
   const host = ownAddress(conf.get('priority_networks') ?? '');
   const be: BackendProcess = {
     type,
@@ -105,29 +123,31 @@ async function main(): Promise<void> {
     started_at: now(),
     settings: changedSettings(conf),
     live: new LiveConfig(conf, release),
+    exit: new Exit(),
   };
   log('INFO', ` version ${buildName(be.release)}`, 'daemon.cpp:366');
   for (const [at, step] of STEPS.entries()) log('INFO', `${type} start step ${at + 1}: ${step} successfully`);
   await sleep(startMs);
-  await openPorts(be, port(conf, 'arrow_flight_port', -1)).catch(error =>
+  const servers = await openPorts(be, port(conf, 'arrow_flight_port', -1)).catch(error =>
     fatal(`${type} start failed: ${String(error)}`),
   );
+  onSigterm = () => be.exit.run(be, servers, log);
   log('INFO', `${type} started successfully`);
 }
 
-async function openPorts(be: BackendProcess, arrow: number): Promise<void> {
-  const { be_port, brpc_port, starlet_port } = be.ports;
+async function openPorts(be: BackendProcess, arrow: number): Promise<readonly Server[]> {
+  const { be_port, brpc_port, starlet_port, http_port } = be.ports;
+  const silent = [be_port, brpc_port, starlet_port, ...(arrow > 0 ? [arrow] : [])];
+  const servers: Server[] = [];
   for (const address of be.addresses) {
-    for (const silent of [be_port, brpc_port, starlet_port, ...(arrow > 0 ? [arrow] : [])]) {
-      await listen(
-        createServer(socket => void socket.on('error', () => {}).resume()),
-        silent,
-        address,
-      );
+    for (const number of [...silent, http_port]) {
+      const server =
+        number === http_port ? httpServer(be) : createServer(socket => void socket.on('error', () => {}).resume());
+      await listen(server, number, address);
+      servers.push(server);
     }
-    await listen(httpServer(be), be.ports.http_port, address);
   }
-  await serveHeartbeats(be);
+  return [...servers, ...(await serveHeartbeats(be))];
 }
 
 function httpServer(be: BackendProcess): ReturnType<typeof createHttpServer> {

@@ -24,5 +24,5 @@ export async function beValueRows(fe: FrontendProcess, id: string, names: readon
 /** An UPDATE of information_schema.be_configs. */
 export async function setBeValue(fe: FrontendProcess, id: string, name: string, value: string): Promise<void> {
   const answer = await ask(fe, id, { names: [], set: { [name]: value } });
-  if (answer?.refused != null) throw new SqlError(answer.refused);
+  if (answer?.refused != null) throw new SqlError(answer.refused, 5609, '22000');
 }

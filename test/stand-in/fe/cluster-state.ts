@@ -60,6 +60,8 @@ export interface Frontend {
   readonly version: string | null;
   readonly error: string;
   readonly missed: number;
+  /** Its machine neither answered nor refused the last heartbeat. */
+  readonly silent?: boolean;
 }
 
 export interface Backend {
@@ -91,6 +93,12 @@ export interface Backend {
   readonly settings: readonly Setting[];
   readonly location: string;
   readonly missed: number;
+  /** Its machine neither answered nor refused the last heartbeat. */
+  readonly silent?: boolean;
+  /** Dead for so long that its replicas count as missing. */
+  readonly gone?: boolean;
+  /** The process of the leader that knows the size and the medium of its disks. */
+  readonly reported_to?: string;
 }
 
 export interface User {
@@ -191,3 +199,6 @@ export const voters = <F extends Pick<Frontend, 'role' | 'joined'>>(state: {
 }): readonly F[] => state.frontends.filter(fe => fe.role === 'FOLLOWER' && fe.joined);
 
 export const majorityOf = (count: number): number => Math.floor(count / 2) + 1;
+
+/** False also in the seconds in which a BE has closed its ports, and its row still says that it is alive. */
+export const serves = ({ alive, missed }: Backend): boolean => alive && missed === 0;

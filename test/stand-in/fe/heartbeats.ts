@@ -1,4 +1,4 @@
-import type { Heartbeat, HeartbeatAnswer } from '../be/heartbeat-message.ts';
+import { type Heartbeat, type HeartbeatAnswer, SHUTTING_DOWN } from '../be/heartbeat-message.ts';
 import { now } from '../process/clock.ts';
 import { scaled, sleep } from '../process/pace.ts';
 import { buildName } from '../process/release.ts';
@@ -6,7 +6,7 @@ import { comparesNodeTypes } from '../releases.ts';
 import { httpGet } from '../wire/http-request.ts';
 import { askJsonLines, codeOf } from '../wire/json-lines.ts';
 import { runBackups, upload } from './backups.ts';
-import type { Backend, ClusterState, Frontend } from './cluster-state.ts';
+import { type Backend, type ClusterState, type Frontend, serves } from './cluster-state.ts';
 import { javaText } from './forward.ts';
 import { type FrontendProcess, processOf } from './frontend-process.ts';
 import { download, runRestores } from './restores.ts';
@@ -16,31 +16,46 @@ const periodMs = scaled(5000, 100);
 const limitMs = scaled(5000, 1500);
 /** Missed heartbeats that do not change Alive yet (heartbeat_retry_times). */
 const tolerated = 3;
-/** After this time without a BE, others clone its tablets. */
+/** After this time without a BE, others clone its tablets. StarRocks waits 900 s, which no test can. */
 const repairDelayMs = scaled(60_000);
+/** The tablet checker runs every 20 s. */
+const BEATS_PER_CHECK = 4;
 
 type Seen = Partial<Frontend> & Partial<Backend>;
 
+interface Failure {
+  readonly failure: string;
+  readonly silent?: boolean;
+}
+
+const isSilence = (error: unknown): boolean => ['ETIMEDOUT', 'ESOCKETTIMEDOUT', 'EHOSTUNREACH'].includes(codeOf(error));
+
 /** The leader asks every FE and BE once per period and writes the result. It also moves tablets and runs backups. */
 export async function keepHeartbeats(fe: FrontendProcess): Promise<void> {
-  for (;;) {
+  let checked: readonly number[] = [];
+  for (let round = 1; ; round += 1) {
     const begun = Date.now();
-    if (fe.replication.isLeader) await beat(fe).catch(() => {});
+    const isCheck = round % BEATS_PER_CHECK === 0;
+    // Under writes, the replicas of a BE that is back were whole after the second check: 20 to 40 s later.
+    if (fe.replication.isLeader) await beat(fe, isCheck ? checked : []).catch(() => {});
+    const serving = (fe.replication.state?.backends ?? []).filter(serves).map(({ id }) => id);
+    checked = isCheck ? serving : checked.filter(id => serving.includes(id));
     await sleep(Math.max(0, begun + periodMs - Date.now()));
   }
 }
 
-async function beat(fe: FrontendProcess): Promise<void> {
+/** @param repaired ids of the BEs whose replicas get the rows that they lack */
+async function beat(fe: FrontendProcess, repaired: readonly number[]): Promise<void> {
   const { state } = fe.replication;
   if (state === null) return;
   const [frontends, backends] = await Promise.all([
     Promise.all(state.frontends.map(async other => [other.name, await askFrontend(fe, other)] as const)),
     Promise.all(state.backends.map(async be => [be.id, await askBackend(fe, be)] as const)),
   ]);
-  const seen = new Map<string | number, Seen | string>([...frontends, ...backends]);
+  const seen = new Map<string | number, Seen | Failure>([...frontends, ...backends]);
   const [uploads, downloads] = [await upload(fe, state), await download(fe, state)];
   await fe.replication.change(now => {
-    const moved = moveTablets(record(now, seen), fe.config, isGone);
+    const moved = moveTablets(record(now, seen), fe.config, repaired);
     return runRestores(runBackups(moved, processOf(fe), uploads), downloads);
   });
 }
@@ -48,32 +63,33 @@ async function beat(fe: FrontendProcess): Promise<void> {
 const isGone = (be: Backend): boolean =>
   !be.alive && be.last_heartbeat !== null && now() - be.last_heartbeat > repairDelayMs;
 
-function record(state: ClusterState, seen: ReadonlyMap<string | number, Seen | string>): ClusterState {
+function record(state: ClusterState, seen: ReadonlyMap<string | number, Seen | Failure>): ClusterState {
   return {
     ...state,
     frontends: state.frontends.map(fe => merged(fe, seen.get(fe.name))),
-    backends: state.backends.map(be => merged(be, seen.get(be.id))),
+    backends: state.backends.map(be => merged(be, seen.get(be.id))).map(be => ({ ...be, gone: isGone(be) })),
   };
 }
 
-/** Applies the result of a heartbeat. A text is a failure, and counts only after the tolerated misses. */
-function merged<Node extends Frontend | Backend>(node: Node, seen: Seen | string | undefined): Node {
+/** Applies the result of a heartbeat. A failure counts only after the tolerated misses. */
+function merged<Node extends Frontend | Backend>(node: Node, seen: Seen | Failure | undefined): Node {
   if (seen === undefined) return node;
-  if (typeof seen !== 'string') {
-    return { ...node, ...seen, alive: true, error: '', missed: 0, last_heartbeat: now() };
+  if (!('failure' in seen)) {
+    return { ...node, ...seen, alive: true, error: '', missed: 0, silent: false, last_heartbeat: now() };
   }
-  if (node.missed < tolerated) return { ...node, missed: node.missed + 1 };
-  return { ...node, alive: false, error: seen };
+  const { failure, silent = false } = seen;
+  if (node.missed < tolerated && failure !== SHUTTING_DOWN) return { ...node, missed: node.missed + 1, silent };
+  return { ...node, alive: false, error: failure, silent };
 }
 
-async function askFrontend(fe: FrontendProcess, other: Frontend): Promise<Seen | string> {
+async function askFrontend(fe: FrontendProcess, other: Frontend): Promise<Seen | Failure> {
   if (other.name === fe.me.name) return selfSeen(fe);
   const target = { host: other.host, port: fe.config.port('http_port'), from: fe.me.host };
   const query = `cluster_id=${fe.version.cluster_id}&token=${fe.version.token}`;
   try {
     const { body } = await httpGet(target, `/api/bootstrap?${query}`, limitMs);
     const answer = JSON.parse(body) as Readonly<Record<string, unknown>>;
-    if (answer['status'] !== 'OK') return String(answer['msg']);
+    if (answer['status'] !== 'OK') return { failure: String(answer['msg']) };
     return {
       query_port: Number(answer['queryPort']),
       rpc_port: Number(answer['rpcPort']),
@@ -81,9 +97,9 @@ async function askFrontend(fe: FrontendProcess, other: Frontend): Promise<Seen |
       start_time: Number(answer['feStartTime']),
       version: String(answer['feVersion']),
     };
-  } catch {
+  } catch (error) {
     // 3.3.15 really says this if nobody answers, so the ErrMsg of an FE explains nothing.
-    return 'Cannot invoke "String.length()" because "s" is null';
+    return { failure: 'Cannot invoke "String.length()" because "s" is null', silent: isSilence(error) };
   }
 }
 
@@ -101,7 +117,7 @@ function selfSeen(fe: FrontendProcess): Seen {
 const withoutDisks = ({ tablets, disks }: Backend, lost: number): number =>
   Math.floor((tablets * (disks.length - lost)) / disks.length);
 
-async function askBackend(fe: FrontendProcess, be: Backend): Promise<Seen | string> {
+async function askBackend(fe: FrontendProcess, be: Backend): Promise<Seen | Failure> {
   const question: Heartbeat = {
     cluster_id: fe.version.cluster_id,
     token: fe.version.token,
@@ -113,14 +129,19 @@ async function askBackend(fe: FrontendProcess, be: Backend): Promise<Seen | stri
   try {
     const target = { host: be.host, port: be.heartbeat_port, from: fe.me.host };
     const answer = await askJsonLines<HeartbeatAnswer>(target, question, { connectMs: limitMs, answerMs: limitMs });
-    if ('error' in answer) return answer.error;
+    if ('error' in answer) return { failure: answer.error };
     const { start_time, empty, ...rest } = answer;
     // Uses the BE's own clock, but never goes back (ComputeNode.handleHbResponse).
     const last_start_time = Math.max(start_time, be.last_start_time ?? 0);
     const lost =
       last_start_time === be.last_start_time ? 0 : be.disks.filter(({ path }) => empty.includes(path)).length;
-    return { ...rest, last_start_time, ...(lost > 0 && { tablets: withoutDisks(be, lost) }) };
+    return {
+      ...rest,
+      last_start_time,
+      reported_to: processOf(fe),
+      ...(lost > 0 && { tablets: withoutDisks(be, lost) }),
+    };
   } catch (error) {
-    return javaText(codeOf(error));
+    return { failure: javaText(codeOf(error)), silent: isSilence(error) };
   }
 }

@@ -8,6 +8,7 @@ import type { FrontendProcess } from './frontend-process.ts';
 import { isExiting } from './graceful-exit.ts';
 import { STARMGR } from './metadata.ts';
 import { feMetrics } from './metrics.ts';
+import { reachFrontends } from './silence.ts';
 
 interface Reply {
   readonly status: number;
@@ -20,7 +21,10 @@ interface Reply {
 export async function serveHttp(fe: FrontendProcess): Promise<void> {
   const metrics = feMetrics(fe);
   for (const address of fe.addresses) {
-    const server = createServer((request, response) => send(response, reply(fe, request, metrics)));
+    const server = createServer(async (request, response) => {
+      if (request.url?.startsWith('/api/show_meta_info')) await reachFrontends(fe);
+      send(response, reply(fe, request, metrics));
+    });
     server.keepAliveTimeout = 0;
     await listen(server as unknown as Parameters<typeof listen>[0], fe.config.port('http_port'), address);
   }

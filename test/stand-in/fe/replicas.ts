@@ -1,7 +1,8 @@
 import type { Backend, ClusterState } from './cluster-state.ts';
 import type { Table } from './rows.ts';
 import { SqlError } from './sql-error.ts';
-import { mainReplicas, total } from './tablets.ts';
+import { countTablets, mainReplicas, total } from './tablets.ts';
+import { lags } from './written-tables.ts';
 
 /** A table, as its definition is. */
 interface Defined {
@@ -15,6 +16,11 @@ interface Defined {
 /** Nearly all tablets of the stand-in are in this table. */
 const MAIN = { database: 'shop', table: 'orders' };
 
+/** StarRocks makes 13 tables there as soon as a cluster has a BE, and sets their replicas by the number of BEs. */
+export const STATISTICS = '_statistics_';
+
+const hasShop = process.env['STANDIN_TABLES'] !== 'none';
+
 /** More tables of users, without data: `shop.notes=1 shop.tags=2`. `none`: not even the first one, as in a new cluster. */
 const others = [...(process.env['STANDIN_TABLES'] ?? '').matchAll(/([^ .]+)\.(\S+)=(\d+)/g)].map(
   ([, database = '', table = '', replicas]): Defined => ({ database, table, type: 'OLAP', replicas: Number(replicas) }),
@@ -27,12 +33,20 @@ export function definedTables(state: ClusterState): readonly Defined[] {
       ([table, { backends }]): Defined => ({ database, table, type: 'OLAP', replicas: backends.length }),
     ),
   );
-  if (process.env['STANDIN_TABLES'] === 'none') return written;
+  const backends = state.backends.filter(be => be.kind === 'backend').length;
+  const own: Defined = {
+    database: STATISTICS,
+    table: 'column_statistics',
+    type: 'OLAP',
+    replicas: Math.min(3, backends),
+  };
+  const more = [...(backends > 0 ? [own] : []), ...written];
+  if (!hasShop) return more;
   return [
     { ...MAIN, type: 'OLAP', replicas },
     { ...MAIN, table: `${MAIN.table}_by_day`, type: 'MATERIALIZED_VIEW', replicas },
     ...others.filter(one => !isMain(one)),
-    ...written,
+    ...more,
   ];
 }
 
@@ -62,7 +76,7 @@ const rank = ({ alive, decommissioned }: Backend): number => Number(!alive) + Nu
 export function checkReplicas(state: ClusterState): void {
   if (state.run_mode === 'shared_data') return;
   const left = state.backends.filter(be => be.kind === 'backend' && be.alive && !be.decommissioned).length;
-  const wide = definedTables(state).find(({ replicas }) => replicas > left);
+  const wide = definedTables(state).find(({ database, replicas }) => database !== STATISTICS && replicas > left);
   if (wide === undefined) return;
   const why = `because the table ${wide.database}.${wide.table} requires ${wide.replicas} replicas.`;
   throw new SqlError(
@@ -87,6 +101,27 @@ export function databaseFolder(state: ClusterState, path: string): Table | null 
   if (end === undefined) return tableRows(tables, database);
   const table = tables[Number(tableId) - FIRST_TABLE];
   return table === undefined ? null : partitionRows(table);
+}
+
+/** Rows of SHOW PROC '/statistic'; the last one is the total (StatisticProcDir.java). */
+export function statisticRows(state: ClusterState): Table {
+  const columns =
+    'DbId DbName TableNum PartitionNum IndexNum TabletNum ReplicaNum UnhealthyTabletNum InconsistentTabletNum CloningTabletNum ErrorStateTabletNum';
+  const main = countTablets(state);
+  const own = databasesOf(state).map((name, at) => {
+    const tables = definedTables(state).filter(({ database }) => database === name).length;
+    // A table of a client has one tablet.
+    const written = Object.values(state.databases?.[name] ?? {});
+    const counts = [written.length, written.flatMap(one => one.backends).length, written.filter(lags).length];
+    const isMainDatabase = name === (hasShop ? MAIN.database : STATISTICS);
+    const more = isMainDatabase ? [main.tablets, main.replicas, main.unhealthy] : [];
+    const all = counts.map((count, column) => count + (more[column] ?? 0));
+    return [FIRST_DATABASE + at, name, tables, tables, tables, ...all, 0, 0, 0];
+  });
+  const none = Array.from({ length: 9 }, () => 0);
+  const rows = [...own, [1, 'information_schema', ...none], [100, 'sys', ...none]];
+  const sum = none.map((_, column) => rows.reduce((total, row) => total + Number(row[column + 2]), 0));
+  return { columns: columns.split(' '), rows: [...rows, ['Total', rows.length, ...sum]].map(row => row.map(String)) };
 }
 
 /** DbsProcDir.java */
@@ -138,7 +173,9 @@ export function replicaStatusRows(
   const defined = definedTables(state).find(one => one.database === database && one.table === table);
   if (defined?.type !== 'OLAP') throw new SqlError(`Table does not exist or is not OLAP table: ${table}`);
   const written = state.databases?.[database]?.[table];
-  const there = isMain(defined) ? mainTablets(state) : writtenTablets(state, written?.backends ?? []);
+  const holders = state.backends.filter(be => be.kind === 'backend').map(({ id }) => id);
+  const backends = written?.backends ?? (database === STATISTICS ? holders.slice(0, defined.replicas) : []);
+  const there = isMain(defined) ? mainTablets(state) : writtenTablets(state, backends, written?.behind);
   const tablets = isMain(defined) ? Array.from({ length: total }, (_, at) => 20_000 + at) : [19_999];
   const missing = tablets.flatMap(tablet => {
     const count = there.filter(one => one.tablet === tablet).length;
@@ -164,10 +201,18 @@ function mainTablets({ backends }: ClusterState): readonly Replica[] {
     );
 }
 
-const writtenTablets = ({ backends }: ClusterState, ids: readonly number[]): readonly Replica[] =>
+const writtenTablets = (
+  { backends }: ClusterState,
+  ids: readonly number[],
+  behind: Readonly<Record<number, number>> = {},
+): readonly Replica[] =>
   backends
     .filter(({ id }) => ids.includes(id))
-    .map(({ id, alive }) => ({ tablet: 19_999, be: id, status: alive ? 'OK' : 'DEAD' }));
+    .map(({ id, alive }) => ({
+      tablet: 19_999,
+      be: id,
+      status: alive ? (id in behind ? 'VERSION_ERROR' : 'OK') : 'DEAD',
+    }));
 
 const replicaRow = ({ tablet, be, status }: Replica): readonly string[] => [
   ...[String(tablet), String(tablet + be), String(be), '2', '-1', '2', '2', '1', '1', 'false', 'false', 'NORMAL'],

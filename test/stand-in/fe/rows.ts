@@ -1,8 +1,8 @@
+import { SHUTTING_DOWN } from '../be/heartbeat-message.ts';
 import { timeIn } from '../process/clock.ts';
 import { isAtLeast } from '../process/release.ts';
 import { zoneOfRows } from '../releases.ts';
 import { type Backend, type ClusterState, emptyState, type Frontend } from './cluster-state.ts';
-import type { Tablets } from './tablets.ts';
 
 export interface Table {
   readonly columns: readonly string[];
@@ -135,6 +135,7 @@ function backendRow(be: Backend, viewer: Viewer): readonly string[] {
 
 function statusCode(be: Backend): string {
   if (be.alive) return 'OK';
+  if (be.error === SHUTTING_DOWN) return 'SHUTDOWN';
   return be.error === '' ? 'CONNECTING' : 'DISCONNECTED';
 }
 
@@ -175,23 +176,4 @@ export function computeNodeRows(state: ClusterState, viewer: Viewer): Table {
       ...(state.run_mode === 'shared_data' ? [...worker(node), String(node.tablets)] : []),
     ]);
   return { columns, rows };
-}
-
-/** Rows of SHOW PROC '/statistic'; the last one is the total (StatisticProcDir.java). */
-export function statisticRows({ databases }: ClusterState, { tablets, replicas, unhealthy }: Tablets): Table {
-  const columns =
-    'DbId DbName TableNum PartitionNum IndexNum TabletNum ReplicaNum UnhealthyTabletNum InconsistentTabletNum CloningTabletNum ErrorStateTabletNum';
-  const user = tablets === 0 ? [] : [['10001', '_statistics_', ...[7, 7, 7, tablets, replicas, unhealthy, 0, 0, 0]]];
-  const none = Array.from({ length: 9 }, () => 0);
-  // The stand-in does not count the tablets of these.
-  const written = Object.entries(databases ?? {}).map(([name, tables], at) => {
-    const count = Object.keys(tables).length;
-    return [10_100 + at, name, ...[count, count, count, 0, 0, 0, 0, 0, 0]];
-  });
-  const all = [...user, ...written, ['1', 'information_schema', ...none], ['100', 'sys', ...none]];
-  const sum = none.map((_, column) => all.reduce((total, row) => total + Number(row[column + 2]), 0));
-  return {
-    columns: columns.split(' '),
-    rows: [...all, ['Total', all.length, ...sum]].map(row => row.map(String)),
-  };
 }

@@ -1,6 +1,6 @@
 import type { ClusterState } from './cluster-state.ts';
 import { seesTable } from './privileges.ts';
-import { definedTables } from './replicas.ts';
+import { definedTables, STATISTICS } from './replicas.ts';
 import { size, type Table } from './rows.ts';
 import { SqlError } from './sql-error.ts';
 
@@ -18,7 +18,7 @@ function needsBackend({ backends }: ClusterState): void {
 export function thinTableRows(state: ClusterState, user: string, limit: number): Table {
   needsBackend(state);
   const rows = definedTables(state)
-    .filter(one => one.replicas < 3 && seesTable(state, user, one))
+    .filter(one => one.replicas < 3 && one.database !== STATISTICS && seesTable(state, user, one))
     .map(({ database, table, replicas }) => [database, table, String(replicas)]);
   return { columns: ['TABLE_SCHEMA', 'TABLE_NAME', 'REPLICAS'], rows: rows.slice(0, limit) };
 }
@@ -32,15 +32,20 @@ export function beSettingRows(state: ClusterState, limit: number): Table {
   return { columns: ['BE_ID', 'NAME', 'VALUE', 'DEFAULT'], rows: rows.slice(0, limit) };
 }
 
-/** Rows of SHOW PROC '/backends/ID' (BackendProcNode.java). */
-export function diskRows({ backends }: ClusterState, id: string): Table {
+/** An FE stores only the paths of disks. It shows these values until the BE has reported to it. */
+const UNREPORTED = { medium: 'HDD', free: 2 ** 40, total: 2 ** 40 } as const;
+
+/** Rows of SHOW PROC '/backends/ID' (BackendProcNode.java). @param asked the process of the FE that answers */
+export function diskRows({ backends }: ClusterState, id: string, asked: string): Table {
   const be = backends.find(one => one.kind === 'backend' && String(one.id) === id);
   if (be === undefined) throw new SqlError(`Backend[${id}] does not exist.`);
   const columns =
     'RootPath DataUsedCapacity OtherUsedCapacity AvailCapacity TotalCapacity TotalUsedPct State PathHash StorageMedium TabletNum DataTotalCapacity DataUsedPct';
+  const isKnown = be.reported_to === asked;
+  const disks = be.disks.map(disk => (isKnown ? disk : { ...disk, ...UNREPORTED }));
   return {
     columns: columns.split(' '),
-    rows: be.disks.map(({ path, medium, free, total }, at) => [
+    rows: disks.map(({ path, medium, free, total }, at) => [
       path,
       '0.000 B',
       size(total - free, ' '),
@@ -48,9 +53,9 @@ export function diskRows({ backends }: ClusterState, id: string): Table {
       size(total, ' '),
       `${((100 * (total - free)) / total).toFixed(2)} %`,
       'ONLINE',
-      String(1_000_000 + at),
+      String(isKnown ? 1_000_000 + at : 0),
       medium,
-      String(Math.floor(be.tablets / be.disks.length)),
+      String(isKnown ? Math.floor(be.tablets / be.disks.length) : 0),
       size(free, ' '),
       '0.00 %',
     ]),

@@ -19,28 +19,20 @@ import {
   roleRows,
 } from './definition-rows.ts';
 import { forwardToLeader } from './forward.ts';
-import type { FrontendProcess } from './frontend-process.ts';
+import { type FrontendProcess, processOf } from './frontend-process.ts';
 import { type HostPort, readHostPort } from './host-port.ts';
 import { killQuery, waitIn } from './kill.ts';
 import { activeRoles, authorize, seesVolumes } from './privileges.ts';
-import { databaseFolder, replicaStatusRows } from './replicas.ts';
+import { databaseFolder, replicaStatusRows, statisticRows } from './replicas.ts';
 import { NoMajority } from './replication.ts';
 import { checkRepository, repositoryRows } from './repositories.ts';
 import { checkSnapshot, restoreRows } from './restores.ts';
-import {
-  backendRows,
-  computeNodeRows,
-  frontendRows,
-  statisticRows,
-  type Table,
-  type Viewer,
-  warehouseRows,
-} from './rows.ts';
+import { backendRows, computeNodeRows, frontendRows, type Table, type Viewer, warehouseRows } from './rows.ts';
 import { beSettingRows, diskRows, thinTableRows } from './schema-tables.ts';
+import { reachBackends } from './silence.ts';
 import { analyzing, SqlError } from './sql-error.ts';
 import { parseStatement, type Statement, SyntaxProblem } from './statement.ts';
 import { alterVolumes, clusterSnapshotRows, volumeNames, volumeRows } from './storage-volumes.ts';
-import { countTablets } from './tablets.ts';
 import { checkAccess } from './volume-access.ts';
 import { countedRows, databaseNames, replicaRows } from './written-tables.ts';
 
@@ -71,6 +63,16 @@ const local: ReadonlySet<Statement['kind']> = new Set([
   'nothing',
 ]);
 
+const RUN_ON_BACKENDS: ReadonlySet<Statement['kind']> = new Set([
+  'beSettings',
+  'checksum',
+  'countPartitions',
+  'countRows',
+  'insertRow',
+  'replicas',
+  'thinTables',
+]);
+
 /** Runs a statement where StarRocks runs it: on this FE or on the leader. Throws SqlError. */
 export async function execute(session: Session, sql: string): Promise<Result> {
   const statement = parse(sql, session.fe.release);
@@ -78,6 +80,7 @@ export async function execute(session: Session, sql: string): Promise<Result> {
   const nodes = await nodesIn(statement, session.fe);
   const here = local.has(statement.kind) || (statement.kind === 'showProc' && !session.forward_to_leader);
   if (here) return answerHere(session, statement);
+  if (RUN_ON_BACKENDS.has(statement.kind)) await reachBackends(session.fe);
   const { fe, user, time_zone } = session;
   const by = { user, time_zone };
   return fe.replication.isLeader ? lead(fe, by, statement, nodes) : forwardToLeader(fe, by, sql);
@@ -319,11 +322,11 @@ function proc({ fe, time_zone }: Pick<Session, 'fe' | 'time_zone'>, path: string
   if (name === 'backends') return backendRows(state, viewer(fe, time_zone));
   if (name === 'compute_nodes') return computeNodeRows(state, viewer(fe, time_zone));
   const backend = /^backends\/(.+)$/.exec(name)?.[1];
-  if (backend !== undefined) return diskRows(state, backend);
+  if (backend !== undefined) return diskRows(state, backend, processOf(fe));
   const folder = databaseFolder(state, name);
   if (folder !== null) return folder;
   if (name === 'tasks') return taskRows(state);
-  if (name === 'statistic') return statisticRows(state, countTablets(state));
+  if (name === 'statistic') return statisticRows(state);
   throw new SqlError(`Unknown proc node path: ${path}. msg: Proc path '${path}' doesn't exist`);
 }
 

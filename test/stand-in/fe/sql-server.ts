@@ -18,6 +18,7 @@ import type { FrontendProcess } from './frontend-process.ts';
 import { isExiting } from './graceful-exit.ts';
 import { connections } from './kill.ts';
 import { execute, type Result, type Session, serverVersion } from './session.ts';
+import { cancelStatement, reachThread } from './silence.ts';
 import { SqlError } from './sql-error.ts';
 
 // LONG_FLAG, CONNECT_WITH_DB, PROTOCOL_41, SECURE_CONNECTION, PLUGIN_AUTH, CONNECT_ATTRS, PLUGIN_AUTH_LENENC_CLIENT_DATA
@@ -48,8 +49,12 @@ export async function serveSql(fe: FrontendProcess): Promise<() => number> {
   for (const address of fe.addresses) {
     const server = createServer(socket => {
       clients.set(socket, 'new');
-      socket.once('close', () => clients.delete(socket));
-      void serve(fe, socket, ++last, clients).catch(() => socket.destroy());
+      const id = ++last;
+      socket.once('close', () => {
+        if (clients.get(socket) === 'busy') cancelStatement(fe, id);
+        clients.delete(socket);
+      });
+      void serve(fe, socket, id, clients).catch(() => socket.destroy());
     });
     await listen(server, fe.config.port('query_port'), address);
   }
@@ -66,6 +71,7 @@ export async function serveSql(fe: FrontendProcess): Promise<() => number> {
 async function serve(fe: FrontendProcess, socket: Socket, id: number, clients: Clients): Promise<void> {
   socket.setNoDelay(true);
   const stream = packetStream(socket);
+  await reachThread(id);
   const user = await logIn(fe, stream, id, socket.localAddress ?? '');
   if (user === null) return stream.end();
   const client = `${socket.remoteAddress}:${socket.remotePort}`;

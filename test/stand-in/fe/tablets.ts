@@ -1,7 +1,7 @@
 import type { Backend, ClusterState } from './cluster-state.ts';
 import type { FeConfig } from './fe-config.ts';
 import { assignTablets } from './stored-tablets.ts';
-import { copiedRows } from './written-tables.ts';
+import { repairedTables } from './written-tables.ts';
 
 /**
  * Number of tablets in the cluster (STANDIN_TABLETS), with three replicas each if there are three BEs. The stand-in
@@ -25,7 +25,8 @@ export interface Tablets {
 export function countTablets(state: ClusterState): Tablets {
   // Tablets on object storage have no replicas (StatisticProcDir.java).
   if (state.run_mode === 'shared_data') return { tablets: state.stored_tablets, replicas: 0, unhealthy: 0 };
-  const whole = sum(state.backends.filter(holdsReplicas));
+  // The replicas of a dead BE count until it is gone (TabletChecker.isReplicaBackendDead).
+  const whole = sum(state.backends.filter(be => be.kind === 'backend' && !be.gone && !be.decommissioned));
   const replicas = sum(state.backends);
   const wanted = total * mainReplicas(state);
   return replicas === 0
@@ -37,22 +38,24 @@ export function countTablets(state: ClusterState): Tablets {
  * Runs one round of the tablet scheduler on the leader: clones missing replicas, moves replicas away from
  * decommissioned BEs and from BEs that were dead for longer than the repair delay, balances, and removes the rows of
  * drained BEs.
+ *
+ * @param repaired ids of the BEs whose replicas get the rows that they lack
  */
-export function moveTablets(state: ClusterState, config: FeConfig, isGone: (be: Backend) => boolean): ClusterState {
-  const moved = state.run_mode === 'shared_data' ? assignTablets(state, total) : copyTablets(state, config, isGone);
+export function moveTablets(state: ClusterState, config: FeConfig, repaired: readonly number[]): ClusterState {
+  const moved = state.run_mode === 'shared_data' ? assignTablets(state, total) : copyTablets(state, config);
   const keep = config.get('drop_backend_after_decommission') !== 'true';
   return {
     ...moved,
-    ...(cloning(config) && state.databases !== undefined && { databases: copiedRows(state) }),
+    ...(cloning(config) && state.databases !== undefined && { databases: repairedTables(state, repaired) }),
     backends: moved.backends.filter(be => keep || !be.decommissioned || be.tablets > 0),
   };
 }
 
-function copyTablets(state: ClusterState, config: FeConfig, isGone: (be: Backend) => boolean): ClusterState {
+function copyTablets(state: ClusterState, config: FeConfig): ClusterState {
   const counts = new Map(state.backends.map(be => [be.id, be.tablets]));
   const hosts = state.backends.filter(holdsReplicas);
   if (cloning(config) && hosts.length > 0) {
-    const leaving = state.backends.filter(be => be.tablets > 0 && (isGone(be) || (be.decommissioned && be.alive)));
+    const leaving = state.backends.filter(be => be.tablets > 0 && (be.gone || (be.decommissioned && be.alive)));
     const wanted = total * Math.min(state.replication_num ?? 3, hosts.length);
     if (state.replication_num !== undefined) forget(counts, [...leaving, ...hosts], sum(state.backends) - wanted);
     for (const be of leaving) move(counts, [be], hosts, movesPerRound);

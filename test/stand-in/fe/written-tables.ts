@@ -1,4 +1,4 @@
-import { type ClusterState, majorityOf } from './cluster-state.ts';
+import { type ClusterState, majorityOf, serves } from './cluster-state.ts';
 import type { Table } from './rows.ts';
 import { SqlError } from './sql-error.ts';
 import type { TableStatement } from './statement.ts';
@@ -11,7 +11,7 @@ export interface WrittenTable {
   readonly rows: readonly number[];
   /** Rows that a restore has lost; they count in the version. */
   readonly lost?: number;
-  /** By id of a BE, how many of the newest rows its replica lacks, because it was dead when they were written. */
+  /** By id of a BE, how many of the newest rows its replica lacks, because it was away when they were written. */
   readonly behind?: Readonly<Record<number, number>>;
 }
 
@@ -52,10 +52,11 @@ export function alterTables(state: ClusterState, statement: TableStatement): Clu
       needsNode(state);
       if (state.run_mode === 'shared_nothing' && aliveOf(state, backends).length < majorityOf(backends.length))
         throw new SqlError('Tablet lost replicas. Check if any backend is down or not. tablet_id: 20001');
-      const alive = aliveOf(state, backends);
-      const late = backends.filter(id => !alive.includes(id) || behind[id] !== undefined);
+      const away = backends.filter(id => !state.backends.some(be => be.id === id && serves(be)));
+      const late = backends.filter(id => away.includes(id) || behind[id] !== undefined);
       return having({
-        ...{ backends, rows: [...rows, statement.row] },
+        backends,
+        rows: [...rows, statement.row],
         behind: Object.fromEntries(late.map(id => [id, (behind[id] ?? 0) + 1])),
       });
     }
@@ -79,20 +80,31 @@ export const restoredTable = (state: ClusterState, replicas: number, { rows, los
   ...(lost > 0 && { lost }),
 });
 
-/** Copies to living BEs what their replicas lack. */
-export const copiedRows = ({ databases = {}, backends }: ClusterState): NonNullable<ClusterState['databases']> => {
-  const isDead = (id: string): boolean => backends.find(be => String(be.id) === id)?.alive !== true;
-  const copied = (table: WrittenTable): WrittenTable =>
-    table.behind === undefined
-      ? table
-      : { ...table, behind: Object.fromEntries(Object.entries(table.behind).filter(([id]) => isDead(id))) };
+/**
+ * Moves replicas away from BEs that are gone or leave, and copies rows to those that lack them.
+ * @param repaired ids of the BEs whose turn it is
+ */
+export function repairedTables(
+  state: ClusterState,
+  repaired: readonly number[],
+): NonNullable<ClusterState['databases']> {
+  const staying = state.backends.filter(be => be.kind === 'backend' && !be.gone && !be.decommissioned);
+  const repair = (table: WrittenTable): WrittenTable => {
+    const free = staying.filter(be => serves(be) && !table.backends.includes(be.id)).map(({ id }) => id);
+    const backends = table.backends.map(id => (staying.some(be => be.id === id) ? id : (free.shift() ?? id)));
+    const stillBehind = ([id]: readonly [string, number]): boolean =>
+      backends.includes(Number(id)) && !repaired.includes(Number(id));
+    return { ...table, backends, behind: Object.fromEntries(Object.entries(table.behind ?? {}).filter(stillBehind)) };
+  };
   return Object.fromEntries(
-    Object.entries(databases).map(([database, tables]) => [
+    Object.entries(state.databases ?? {}).map(([database, tables]) => [
       database,
-      Object.fromEntries(Object.entries(tables).map(([name, table]) => [name, copied(table)])),
+      Object.fromEntries(Object.entries(tables).map(([name, table]) => [name, repair(table)])),
     ]),
   );
-};
+}
+
+export const lags = ({ behind = {} }: WrittenTable): boolean => Object.keys(behind).length > 0;
 
 /** Rows of information_schema.be_tablets about one table, whose rows are in one tablet. Only living BEs answer. */
 export function replicaRows(

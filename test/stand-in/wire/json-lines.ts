@@ -66,13 +66,14 @@ export async function listenJsonLines(
   addresses: readonly string[],
   port: number,
   onPeer: (peer: Peer) => void,
-): Promise<void> {
-  for (const address of addresses)
-    await listen(
-      createServer(socket => onPeer(peerOf(socket))),
-      port,
-      address,
-    );
+): Promise<readonly Server[]> {
+  const servers: Server[] = [];
+  for (const address of addresses) {
+    const server = createServer(socket => onPeer(peerOf(socket)));
+    await listen(server, port, address);
+    servers.push(server);
+  }
+  return servers;
 }
 
 /** Rejects with the system's error code, or with ETIMEDOUT if nobody answers within `timeoutMs`. */
