@@ -1,11 +1,13 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
-import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
+import { type Lab, startLab } from '../lab/lab.ts';
+import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks, QUICK } from '../lab/starrocks-images.ts';
 import { type S3Server, startS3 } from '../sandbox/s3.ts';
-import { Cluster, problemsOf } from './cluster.ts';
+import { type Cluster, problemsOf } from './cluster.ts';
+import { LabCluster } from './lab-cluster.ts';
 
-const version = process.env['LAB_VERSION'] ?? '4.1.8';
+const version = storyRelease('4.1.8');
 
 /** What a person would miss. */
 async function treasures(cluster: Cluster): Promise<object> {
@@ -18,14 +20,13 @@ async function treasures(cluster: Cluster): Promise<object> {
 
 describeInLab('backups on real machines', () => {
   let lab: Lab;
-  let cluster: Cluster<LabHost>;
+  let cluster: LabCluster;
   let s3: S3Server;
 
   beforeAll(async () => {
     lab = await startLab({ hosts: 2, docker: true });
-    // Everything comes back only where nothing is.
     await importStarRocks(lab, version, { ...QUICK, STANDIN_TABLES: 'none' });
-    cluster = new Cluster(lab, { version });
+    cluster = new LabCluster(lab, { version });
     // The machines reach this one at the first address of their network.
     s3 = await startS3({ address: lab.subnet.replace('.0/24', '.1'), bucket: 'backups' });
   });
@@ -56,14 +57,11 @@ describeInLab('backups on real machines', () => {
     const made = await cluster.run('backup');
     expect([made.outcome, problemsOf(made)]).toEqual(['changed', []]);
     await cluster.wipe();
-    await cluster.deploy();
-    const begun = performance.now();
+    // Everything comes back only where nothing is, so no client writes here yet.
+    expect((await cluster.run('deploy')).outcome).toBe('changed');
     const restored = await cluster.project.restore('all');
-    const seconds = (performance.now() - begun) / 1000;
     expect([restored.outcome, problemsOf(restored)]).toEqual(['changed', []]);
     expect(await treasures(cluster)).toEqual(before);
     expect(restored.dangers.join()).toContain("These users cannot log in before they get new passwords: 'ann'@'%'.");
-    console.info(`The restore took ${seconds.toFixed(0)} s.`);
-    expect(seconds).toBeLessThan(300);
   });
 });

@@ -1,26 +1,27 @@
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
-import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
-import { patience } from '../lab/real-images.ts';
+import { type Lab, startLab } from '../lab/lab.ts';
+import { patience, storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { byHand, mounted } from './by-hand.ts';
-import { Cluster, column } from './cluster.ts';
+import { column } from './cluster.ts';
 import { imported } from './imported.ts';
+import { LabCluster } from './lab-cluster.ts';
 
-const version = process.env['LAB_VERSION'] ?? '3.3.18';
+const version = storyRelease('3.3.18');
 const { run, conf } = byHand(version);
 const waits = { timeout: patience(90_000), interval: 500 };
 
 /** Three machines as people set them up with `docker run`, each in another way. */
 describeInLab('a cluster of three machines that was made by hand', () => {
   let lab: Lab;
-  let cluster: Cluster<LabHost>;
+  let cluster: LabCluster;
 
   beforeAll(async () => {
     lab = await startLab({ hosts: 3, docker: true });
     await importStarRocks(lab, version);
-    cluster = new Cluster(lab, { version });
+    cluster = new LabCluster(lab, { version });
   });
 
   afterAll(async () => {
@@ -57,6 +58,7 @@ describeInLab('a cluster of three machines that was made by hand', () => {
     for (const { address } of cluster.hosts) await sql(`ALTER SYSTEM ADD BACKEND '${address}:9050'`);
     const live = ['true', 'true', 'true'];
     await vi.waitFor(async () => expect(column(await sql('SHOW BACKENDS'), 'Alive')).toEqual(live), waits);
+    await cluster.client();
 
     const before = await cluster.containers();
     const { text, notes } = await imported(cluster, lab.knownHosts);

@@ -3,29 +3,31 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
+import { storyReleases } from '../lab/real-images.ts';
 import { importReleases } from '../lab/starrocks-images.ts';
 import { importProxies, PROXY_PROGRAMS } from '../lab/tool-images.ts';
 import { byHand, mounted } from './by-hand.ts';
-import { becomes, Cluster, column } from './cluster.ts';
+import { becomes, column } from './cluster.ts';
 import { expectWhole } from './first.ts';
 import { imported } from './imported.ts';
+import { LabCluster } from './lab-cluster.ts';
 import { describeWith } from './with-programs.ts';
 
-const [version, next] = [process.env['LAB_VERSION'] ?? '3.3.18', process.env['LAB_NEXT_VERSION'] ?? '3.3.22'];
+const [version, next] = storyReleases('3.3.18', '3.3.22');
 const { run, conf } = byHand(version);
 const nameOf = ({ name }: LabHost): string => `${name}.lab.test`;
 
 /** Each test continues from the one before. */
 function story(): void {
   let lab: Lab;
-  let cluster: Cluster<LabHost>;
+  let cluster: LabCluster;
   let names: string[];
   let yaml: string;
 
   beforeAll(async () => {
     lab = await startLab({ hosts: 3, docker: true });
     await Promise.all([importReleases(lab, [version, next]), importProxies(lab)]);
-    cluster = new Cluster(lab);
+    cluster = new LabCluster(lab);
     names = lab.hosts.map(nameOf);
     const lines = lab.hosts.map(host => `'${host.address} ${nameOf(host)} ${host.name}'`).join(' ');
     await Promise.all(lab.hosts.map(host => must(host, `printf '%s\\n' '127.0.0.1 localhost' ${lines} >/etc/hosts`)));
@@ -62,6 +64,7 @@ function story(): void {
     await Promise.all(cluster.hosts.map(host => run(host, 'be', '-v /data/be:/opt/starrocks/be/storage')));
     for (const name of names) await sql(`ALTER SYSTEM ADD BACKEND '${name}:9050'`);
     for (const nodes of ['FRONTENDS', 'BACKENDS']) await becomes(() => alive(nodes), ['true', 'true', 'true']);
+    await cluster.client();
 
     const before = await cluster.containers();
     const known = lab.hosts.map(host => `${nameOf(host)} ${host.hostKey}\n`).join('');

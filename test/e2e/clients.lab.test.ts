@@ -2,18 +2,20 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { blockVrrp, holdersOf, must } from '../lab/hardship.ts';
 import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
+import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { importProxies, PROXY_PROGRAMS } from '../lab/tool-images.ts';
 import { isServed, type Place, withClients } from './client-stream.ts';
-import { becomes, Cluster, codesOf, titlesOf } from './cluster.ts';
+import { becomes, codesOf, titlesOf } from './cluster.ts';
+import { LabCluster } from './lab-cluster.ts';
 import { describeWith } from './with-programs.ts';
 
-const version = '4.1.8';
+const version = storyRelease('4.1.8');
 
 /** Each test continues from the last. */
 function story(): void {
   let lab: Lab;
-  let cluster: Cluster<LabHost>;
+  let cluster: LabCluster;
   let first: LabHost;
   let second: LabHost;
   let third: LabHost;
@@ -27,7 +29,7 @@ function story(): void {
     await Promise.all(
       lab.hosts.map(host => must(host, 'for n in 9 10; do docker tag haproxy:3.4.8 haproxy:3.4.$n; done')),
     );
-    cluster = new Cluster(lab, { version });
+    cluster = new LabCluster(lab, { version });
     [first, second, third] = [cluster.host(0), cluster.host(1), cluster.host(2)];
     moving = { host: lab.freeAddress, port: 3306 };
   });

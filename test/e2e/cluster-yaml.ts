@@ -29,6 +29,13 @@ export interface ClusterOptions {
   readonly more?: Yaml;
 }
 
+/** Machines of a lab share the memory of this one, and their engines may not raise limits above its own. */
+export const LAB_DEFAULTS = {
+  ulimits: { nofile: 4096, nproc: 4096 },
+  resources: { memory: '2G', fe_heap: '512M' },
+  be_conf: { min_file_descriptor_number: '1024' },
+} as const;
+
 /** Returns a cluster.yaml for machines of the sandbox or of a lab. Every host key is pinned. */
 export function clusterYaml(machines: Machines, options: ClusterOptions = {}): string {
   const hosts = options.hosts ?? machines.hosts;
@@ -42,9 +49,7 @@ export function clusterYaml(machines: Machines, options: ClusterOptions = {}): s
     hosts: hosts.map((host, index) => merge(host.entry, options.host?.(host, index) ?? {})),
     defaults: merge(
       {
-        // The engine of a lab may not raise a container's limits above those of this machine.
-        ulimits: { nofile: 4096, nproc: 4096 },
-        resources: { memory: '2G', fe_heap: '512M' },
+        ...LAB_DEFAULTS,
         ...(bastion === null ? {} : { ssh: { bastion: { host: bastion.address, host_key: bastion.hostKey } } }),
       },
       options.defaults ?? {},
@@ -53,7 +58,10 @@ export function clusterYaml(machines: Machines, options: ClusterOptions = {}): s
   });
 }
 
+/** A key of `more` replaces that of `base`, but `ssh` and `be_conf` keep the lines of both. */
 function merge(base: Yaml, more: Yaml): Yaml {
-  const ssh = { ...(base['ssh'] as Yaml | undefined), ...(more['ssh'] as Yaml | undefined) };
-  return { ...base, ...more, ...(Object.keys(ssh).length > 0 ? { ssh } : {}) };
+  const joined = ['ssh', 'be_conf']
+    .filter(key => key in base && key in more)
+    .map(key => [key, { ...(base[key] as Yaml), ...(more[key] as Yaml) }]);
+  return { ...base, ...more, ...Object.fromEntries(joined) };
 }

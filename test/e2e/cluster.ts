@@ -1,12 +1,12 @@
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createConnection } from 'mysql2/promise';
 import { expect, vi } from 'vitest';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import type { OnProgress } from '#deploy/run/contract.ts';
 import type { RunInput } from '#deploy/run/start.ts';
+import { query, type Row } from '../faults/ask.ts';
 import type { CommandResult } from '../lab/lab.ts';
-import { patience } from '../lab/real-images.ts';
+import { isReal, patience } from '../lab/real-images.ts';
 import { type ClusterOptions, clusterYaml, type Machines, type Named } from './cluster-yaml.ts';
 import { Project } from './project.ts';
 
@@ -14,7 +14,7 @@ export const [EDIT_LOG_PORT, QUERY_PORT, BE_PORT] = [9010, 9030, 8040] as const;
 
 /** Short limits, because the tests spend most of a fault waiting. */
 const nodeReady = patience(60_000) / 1000;
-const timeouts = { ssh: 5, query: 10, fe_ready: nodeReady, be_ready: nodeReady, lock: 90 };
+const timeouts = { ssh: isReal ? 20 : 5, query: isReal ? 30 : 10, fe_ready: nodeReady, be_ready: nodeReady, lock: 90 };
 
 /** A machine of the sandbox or of a lab. */
 export interface Machine extends Named {
@@ -33,7 +33,7 @@ interface Stage<Host extends Machine> extends Machines {
   readonly hosts: readonly Host[];
 }
 
-interface Options<Host> {
+export interface Options<Host> {
   /** The release that it runs unless `declare` names another. */
   readonly version?: string;
   /** All hosts that the cluster may ever have, the founding one first; by default all of the stage. */
@@ -197,14 +197,8 @@ export class Cluster<Host extends Machine = Machine> {
   }
 
   /** Runs a statement directly on the FE of that host. */
-  async sql(host: Machine, statement: string): Promise<Record<string, string>[]> {
-    const connection = await createConnection({ host: host.address, port: QUERY_PORT, user: 'root' });
-    try {
-      const [rows] = await connection.query(statement);
-      return Array.isArray(rows) ? (rows as Record<string, string>[]) : [];
-    } finally {
-      connection.destroy();
-    }
+  sql(host: Machine, statement: string): Promise<Row[]> {
+    return query(host.address, statement, { limitMs: patience(30_000) });
   }
 
   /** Makes the machines new again. */

@@ -5,22 +5,24 @@ import type { Checked } from '#deploy/diagnose/checks.ts';
 import type { Diagnosis } from '#deploy/diagnose/diagnosis.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, type LabHost, startLab, users } from '../lab/lab.ts';
+import { patience, storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
-import { becomes, Cluster, codesOf, opens } from './cluster.ts';
+import { becomes, type Cluster, codesOf, opens } from './cluster.ts';
+import { LabCluster } from './lab-cluster.ts';
 
-const version = process.env['LAB_VERSION'] ?? '3.3.18';
+const version = storyRelease('3.3.18');
 
 /** Causes real faults on real machines; `diagnose` must name each cause. */
 describeInLab('the causes of trouble on real machines', () => {
   let lab: Lab;
-  let cluster: Cluster<LabHost>;
+  let cluster: LabCluster;
 
   const host = (index: number): LabHost => cluster.host(index);
 
   beforeAll(async () => {
     lab = await startLab({ hosts: 3, docker: true });
     await importStarRocks(lab, version);
-    cluster = new Cluster(lab, { version });
+    cluster = new LabCluster(lab, { version });
     cluster.declare();
     await cluster.deploy();
   });
@@ -41,7 +43,7 @@ describeInLab('the causes of trouble on real machines', () => {
   const codes = async (node: string): Promise<string[]> => (await diagnoses(node)).map(one => one.code);
   /** Uses the checkout of a person who logs in to the last machine without sudo rights. */
   const withoutSudo = async <T>(use: (other: Cluster['project']) => Promise<T>): Promise<T> => {
-    const other = new Cluster(lab, { version });
+    const other = new LabCluster(lab, { version });
     try {
       other.declare({ host: one => (one === host(2) ? { ssh: { user: users.plain, sudo: true } } : {}) });
       return await use(other.project);
@@ -210,7 +212,7 @@ describeInLab('the causes of trouble on real machines', () => {
     const lost = { code: 'D_QUORUM_LOST', seen: '1 of 3 followers run, and 2 are needed' };
     // The remaining FE needs a moment to notice.
     await expect
-      .poll(() => diagnoses(`${host(1).address}/starrocks-fe`), { timeout: 60_000, interval: 1000 })
+      .poll(() => diagnoses(`${host(1).address}/starrocks-fe`), { timeout: patience(60_000), interval: 1000 })
       .toContainEqual(expect.objectContaining(lost));
     await Promise.all([host(1), host(2)].map(one => one.run('docker start starrocks-fe')));
     await well();

@@ -1,14 +1,13 @@
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { observed } from '../faults/lab-sample.ts';
 import { describeInLab, describeSideBySide } from '../lab/describe-in-lab.ts';
 import { setAhead } from '../lab/hardship.ts';
-import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
-import { importStarRocks } from '../lab/starrocks-images.ts';
+import type { LabHost } from '../lab/lab.ts';
+import { patience, storyRelease } from '../lab/real-images.ts';
 import { silentWay, slowWay } from '../lab/way.ts';
 import {
   becomes,
-  Cluster,
   closes,
   codesOf,
   column,
@@ -20,31 +19,20 @@ import {
 } from './cluster.ts';
 import type { ClusterOptions, Named } from './cluster-yaml.ts';
 import { killedAt } from './killed-runner.ts';
+import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 
-const version = process.env['LAB_VERSION'] ?? '3.5.6';
+const version = storyRelease('3.5.6');
 const there = '/opt/starrocks-ha';
 
-/** Two clusters on seven machines, at the same time: one has faults, the other changes its shape. */
+/** Two clusters: one has faults, the other changes its shape. */
 describeInLab('a cluster of several machines', () => {
-  let lab: Lab;
-  let faulty: Cluster<LabHost>;
-  let shaped: Cluster<LabHost>;
-
-  beforeAll(async () => {
-    lab = await startLab({ hosts: 7, docker: true });
-    await importStarRocks(lab, version);
-    faulty = new Cluster(lab, { version, hosts: lab.hosts.slice(0, 3), watch: observed });
-    shaped = new Cluster(lab, { version, hosts: lab.hosts.slice(3), watch: observed });
-  });
-
-  afterAll(async () => {
-    faulty?.remove();
-    shaped?.remove();
-    await lab?.stop();
-  });
-
   describe('of its', () => {
     describeSideBySide('own in trouble', () => {
+      let faulty: LabCluster;
+      inOwnLab({ machines: 3, version, watch: observed }, made => {
+        faulty = made;
+      });
+
       /** Declares a change that restarts the BE of the second machine. */
       const wantsBe = (value: string, more: (host: Named) => object = () => ({})): ClusterOptions => ({
         host: host => ({
@@ -244,17 +232,22 @@ describeInLab('a cluster of several machines', () => {
     });
 
     describeSideBySide('shape changes', () => {
+      let shaped: LabCluster;
+      inOwnLab({ machines: 4, version, watch: observed }, made => {
+        shaped = made;
+      });
+
       const last = () => shaped.host(3);
       const rack = (host: Named) => `rack:r${host.address.split('.').at(-1)}`;
       const disks = (...names: string[]) => ({ storage: names.map(name => ({ path: `/data/${name}` })) });
-      const declare = (entry: object, more: object = {}, hosts = lab.hosts.slice(3)) =>
+      const declare = (entry: object, more: object = {}, hosts = shaped.hosts) =>
         shaped.declare({
           hosts,
           host: host => ({
             labels: { location: rack(host) },
             ...(host === last() ? { be: disks('disk1'), ...entry } : {}),
           }),
-          more: { timeouts: { drain: 60, ...more } },
+          more: { timeouts: { drain: patience(120_000) / 1000, ...more } },
         });
       const roles = (report: RunReport) =>
         report.frontends.map(row => (row['Role'] === 'LEADER' ? 'FOLLOWER' : row['Role'])).sort();
@@ -263,7 +256,7 @@ describeInLab('a cluster of several machines', () => {
         declare({ fe: 'observer' });
         const report = await shaped.deploy();
         expect(roles(report)).toEqual(['FOLLOWER', 'FOLLOWER', 'FOLLOWER', 'OBSERVER']);
-        expect(column(report.backends, 'Location').sort()).toEqual(lab.hosts.slice(3).map(rack));
+        expect(column(report.backends, 'Location').sort()).toEqual(shaped.hosts.map(rack));
         const before = await shaped.containers();
         declare({ fe: 'observer', labels: { location: 'rack:far' } });
         expect(column((await shaped.deploy()).backends, 'Location')).toContain('rack:far');
@@ -323,9 +316,11 @@ describeInLab('a cluster of several machines', () => {
         const leader = await shaped.leader();
         const drains = async () =>
           expect(column(await shaped.sql(leader, 'SHOW BACKENDS'), 'SystemDecommissioned')).toContain('true');
-        declare({}, {}, lab.hosts.slice(3, 6));
+        declare({}, {}, shaped.hosts.slice(0, 3));
         const report = await shaped.observed(isOf(last()), async () => {
-          await killedAt(shaped.project, /drain starrocks-be on/, () => vi.waitFor(drains, { timeout: 30_000 }));
+          await killedAt(shaped.project, /drain starrocks-be on/, () =>
+            vi.waitFor(drains, { timeout: patience(30_000) }),
+          );
           return shaped.deploy();
         });
         expect(report.outcome).toBe('changed');
@@ -341,7 +336,7 @@ describeInLab('a cluster of several machines', () => {
         declare(
           {},
           {},
-          lab.hosts.slice(3).filter(host => host !== leader),
+          shaped.hosts.filter(host => host !== leader),
         );
         const touches = (node: string) => isOf(last())(node) || isOf(leader)(node);
         const stop = new RegExp(`stop starrocks-fe on ${leader.address}`);

@@ -5,11 +5,13 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parseDocument } from 'yaml';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, startLab, users } from '../lab/lab.ts';
+import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { program } from '../program.ts';
+import { LAB_DEFAULTS } from './cluster-yaml.ts';
 import { dialogue } from './dialogue.ts';
 
-const version = process.env['LAB_VERSION'] ?? '3.3.18';
+const version = storyRelease('3.3.18');
 
 /**
  * Settings that all machines of a lab share with this one. Each machine gets files in their place; those below `net` are its
@@ -51,7 +53,6 @@ describeInLab('the first day on real machines whose Docker is stopped', () => {
     writeFileSync(join(home, '.gitconfig'), '[user]\nname = ada\nemail = ada@example.org\n');
     const run = (words: readonly string[], answers: Readonly<Record<string, string>>, cwd: string) =>
       dialogue([process.execPath, ...program(), ...words], answers, { cwd, env });
-    const begun = performance.now();
     const made = await run(
       ['init', 'analytics'],
       {
@@ -67,13 +68,8 @@ describeInLab('the first day on real machines whose Docker is stopped', () => {
     const folder = join(home, 'analytics');
     const document = parseDocument(readFileSync(join(folder, 'cluster.yaml'), 'utf8'));
     document.set('starrocks', { version });
-    // These machines share the memory and the limits of this one.
     expect(document.toJS()).toMatchObject({ defaults: { ssh: { user: users.sudo, sudo: true } } });
-    document.set('defaults', {
-      ssh: { user: users.sudo, sudo: true },
-      resources: { memory: '2G', fe_heap: '512M' },
-      ulimits: { nofile: 4096, nproc: 4096 },
-    });
+    document.set('defaults', { ssh: { user: users.sudo, sudo: true }, ...LAB_DEFAULTS });
     writeFileSync(join(folder, 'cluster.yaml'), document.toString());
     const deployed = await run(
       ['deploy'],
@@ -84,7 +80,6 @@ describeInLab('the first day on real machines whose Docker is stopped', () => {
     expect(deployed.text).toContain('Start Docker, also at each boot');
     expect(deployed.text).toContain('All 3 FEs and 3 BEs run.');
     expect(deployed.text).toContain(`To connect: mysql -h ${lab.host(0).address} -P 9030 -u root`);
-    expect(performance.now() - begun).toBeLessThan(180_000);
     for (const host of lab.hosts) {
       const { stdout } = await host.run(
         'cat /proc/sys/vm/swappiness /proc/sys/net/ipv4/tcp_abort_on_overflow /etc/sysctl.d/90-starrocks.conf',

@@ -2,13 +2,15 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { observed } from '../faults/lab-sample.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, type LabHost, type LabOptions, startLab } from '../lab/lab.ts';
+import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { uutils, withoutUutils } from '../unit/machine/uutils.ts';
 import { Cluster, codesOf } from './cluster.ts';
 import { expectWhole, startByHand } from './first.ts';
 import { killedAt } from './killed-runner.ts';
+import { LabCluster } from './lab-cluster.ts';
 
-const version = process.env['LAB_VERSION'] ?? '3.3.18';
+const version = storyRelease('3.3.18');
 const PASSWORD = 'a long "secret" \\ of root';
 
 describeInLab('the first cluster on real machines', () => {
@@ -30,7 +32,7 @@ describeInLab('the first cluster on real machines', () => {
     afterAll(() => lab?.stop());
 
     beforeEach(() => {
-      cluster = new Cluster(lab, { version, watch: observed });
+      cluster = new LabCluster(lab, { version, watch: observed });
     });
 
     afterEach(async () => {
@@ -66,6 +68,7 @@ describeInLab('the first cluster on real machines', () => {
   describe('behind a bastion', () => {
     beforeAll(async () => {
       await startMachines({ bastion: 'one' });
+      // No client reaches these machines.
       cluster = new Cluster(lab, { version });
     });
 

@@ -12,13 +12,14 @@ import { observed } from '../faults/lab-sample.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { cutOff, delayPackets, freeze, losePackets, type Relief, replace, setAhead } from '../lab/hardship.ts';
 import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
+import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { program } from '../program.ts';
-import { Cluster, codesOf, titlesOf } from './cluster.ts';
+import { codesOf, titlesOf } from './cluster.ts';
 import type { Named } from './cluster-yaml.ts';
-import { WritingClient } from './writing-client.ts';
+import { LabCluster } from './lab-cluster.ts';
 
-const version = process.env['LAB_VERSION'] ?? '3.5.6';
+const version = storyRelease('3.5.6');
 
 /** Returns the FEs that failed a client, without those in trouble, and the gaps in which no FE answered. */
 const noticedBesides = (hosts: readonly LabHost[], { interruption }: RunReport): string[] => [
@@ -29,12 +30,12 @@ const noticedBesides = (hosts: readonly LabHost[], { interruption }: RunReport):
 /** Each deploy restarts the BE of one machine and then the FE of another. Trouble begins with the first restart. */
 describeInLab('a cluster that changes', () => {
   let lab: Lab;
-  let cluster: Cluster<LabHost>;
+  let cluster: LabCluster;
 
   beforeAll(async () => {
     lab = await startLab({ hosts: 3, docker: true });
     await importStarRocks(lab, version);
-    cluster = new Cluster(lab, { version, watch: observed });
+    cluster = new LabCluster(lab, { version, watch: observed });
     cluster.declare();
     await cluster.deploy();
   });
@@ -174,7 +175,7 @@ describeInLab('a cluster that changes', () => {
     const [leader, dead, other] = await roles();
     const known = join(cluster.project.folder, 'known_hosts');
     await writeFile(known, lab.knownHosts);
-    const client = await WritingClient.begin([leader, other]);
+    const client = await cluster.client();
     await replace(dead);
     for (const host of cluster.hosts) declare(host, { ssh: { host_key: undefined } });
     changeBe(other);

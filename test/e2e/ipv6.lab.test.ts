@@ -1,28 +1,30 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { holdersOf, must } from '../lab/hardship.ts';
-import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
+import { type Lab, startLab } from '../lab/lab.ts';
+import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { importProxies, importTools, PROXY_PROGRAMS } from '../lab/tool-images.ts';
 import { byHand, mounted } from './by-hand.ts';
 import { isServed } from './client-stream.ts';
-import { becomes, Cluster, column, titlesOf } from './cluster.ts';
+import { becomes, column, titlesOf } from './cluster.ts';
 import { expectWhole } from './first.ts';
 import { imported } from './imported.ts';
+import { LabCluster } from './lab-cluster.ts';
 import { describeWith } from './with-programs.ts';
 
-const version = process.env['LAB_VERSION'] ?? '4.1.8';
+const version = storyRelease('4.1.8');
 
 /** Each test continues from the one before. */
 function story(): void {
   let lab: Lab;
-  let cluster: Cluster<LabHost>;
+  let cluster: LabCluster;
 
   beforeAll(async () => {
     lab = await startLab({ hosts: 3, docker: true, addresses: 'ipv6' });
     await Promise.all([importStarRocks(lab, version), importProxies(lab)]);
-    await importTools(lab, `starrocks/fe-ubuntu:${version}`);
-    cluster = new Cluster(lab, { version });
+    await importTools(lab);
+    cluster = new LabCluster(lab, { version });
   });
 
   afterAll(async () => {
@@ -79,7 +81,7 @@ function story(): void {
     await cluster.wipe();
     cluster.remove();
     const host = lab.host(1);
-    cluster = new Cluster(lab, { hosts: [host] });
+    cluster = new LabCluster(lab, { hosts: [host] });
     const { run, conf } = byHand(version);
     const network = `priority_networks = ${lab.subnet}`;
     await must(host, `ip address flush to ${lab.freeAddress}/128`);
@@ -90,6 +92,7 @@ function story(): void {
     await becomes(() => alive('FRONTENDS'), ['true']);
     await cluster.sql(host, `ALTER SYSTEM ADD BACKEND '[${host.address}]:9050'`);
     await becomes(() => alive('BACKENDS'), ['true']);
+    await cluster.client();
 
     const before = await cluster.containers();
     const { text } = await imported(cluster, lab.knownHosts);

@@ -4,11 +4,11 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ask } from '../faults/ask.ts';
 import { observed } from '../faults/lab-sample.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
-import { type Lab, type LabHost, startLab, users } from '../lab/lab.ts';
+import { type Lab, startLab, users } from '../lab/lab.ts';
+import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import {
   becomes,
-  Cluster,
   codesOf,
   column,
   EDIT_LOG_PORT,
@@ -22,9 +22,10 @@ import {
 import type { ClusterOptions } from './cluster-yaml.ts';
 import { identities } from './identities.ts';
 import { killedAt } from './killed-runner.ts';
+import { LabCluster } from './lab-cluster.ts';
 import { traced } from './trace.ts';
 
-const version = process.env['LAB_VERSION'] ?? '4.2.0';
+const version = storyRelease('4.2.0');
 
 /** The second machine's BE has this conf until the leader is restarted. */
 const changedBe: ClusterOptions = {
@@ -34,12 +35,12 @@ const aliveOf = (count: number): string[] => Array.from({ length: count }, () =>
 
 describeInLab('a cluster on real machines', () => {
   let lab: Lab;
-  let cluster: Cluster<LabHost>;
+  let cluster: LabCluster;
 
   beforeAll(async () => {
     lab = await startLab({ hosts: 4, docker: true });
     await importStarRocks(lab, version);
-    cluster = new Cluster(lab, { version, watch: observed });
+    cluster = new LabCluster(lab, { version, watch: observed });
   });
 
   afterAll(async () => {

@@ -4,25 +4,26 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest
 import type { Problem } from '#deploy/error.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, type LabHost, startLab, users } from '../lab/lab.ts';
-import { patience } from '../lab/real-images.ts';
+import { patience, storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
-import { Cluster, codesOf, column, problemsOf } from './cluster.ts';
+import { codesOf, column, problemsOf } from './cluster.ts';
 import type { ClusterOptions } from './cluster-yaml.ts';
 import { copyByHand } from './first.ts';
 import { imported } from './imported.ts';
+import { LabCluster } from './lab-cluster.ts';
 
-const version = process.env['LAB_VERSION'] ?? '3.3.18';
+const version = storyRelease('3.3.18');
 
 describeInLab('a real machine', () => {
   let lab: Lab;
-  let cluster: Cluster<LabHost>;
+  let cluster: LabCluster;
   let host: LabHost;
 
   beforeAll(async () => {
     lab = await startLab({ hosts: 1, docker: true });
     // Images without variables of their own: adopt compares those of a container that somebody started.
     await importStarRocks(lab, version, {});
-    cluster = new Cluster(lab, { version });
+    cluster = new LabCluster(lab, { version });
     host = cluster.host(0);
   });
 
@@ -152,6 +153,7 @@ describeInLab('a real machine', () => {
       await vi.waitFor(() => sql(`ALTER SYSTEM ADD BACKEND '${host.address}:9050'`), waits);
       await runByHand('be', 'storage');
       await vi.waitFor(async () => expect(column(await sql('SHOW BACKENDS'), 'Alive')).toEqual(['true']), waits);
+      await cluster.client();
     });
 
     const outage = { more: { allow_outage: true } };

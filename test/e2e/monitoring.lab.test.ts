@@ -1,22 +1,24 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
-import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
+import { type Lab, startLab } from '../lab/lab.ts';
+import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { importTools } from '../lab/tool-images.ts';
-import { Cluster, column, titlesOf } from './cluster.ts';
+import { column, titlesOf } from './cluster.ts';
+import { LabCluster } from './lab-cluster.ts';
 
-const version = '3.3.18';
+const version = storyRelease('3.3.18');
 
 /** A real Docker Engine runs the containers here. The sandbox tells the whole story. */
 describeInLab('the monitoring, deployed beside a node', () => {
   let lab: Lab;
-  let cluster: Cluster<LabHost>;
+  let cluster: LabCluster;
 
   beforeAll(async () => {
     lab = await startLab({ hosts: 1, docker: true });
     await importStarRocks(lab, version);
-    await importTools(lab, `starrocks/fe-ubuntu:${version}`);
-    cluster = new Cluster(lab);
+    await importTools(lab);
+    cluster = new LabCluster(lab, { version });
   });
 
   afterAll(async () => {

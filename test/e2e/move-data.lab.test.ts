@@ -1,12 +1,13 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
-import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
+import { type Lab, startLab } from '../lab/lab.ts';
+import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
-import { becomes, Cluster, codesOf, column, laterOf, type Machine, problemsOf, titlesOf } from './cluster.ts';
+import { becomes, codesOf, column, laterOf, type Machine, problemsOf, titlesOf } from './cluster.ts';
 import { killedAt } from './killed-runner.ts';
-import { WritingClient } from './writing-client.ts';
+import { LabCluster } from './lab-cluster.ts';
 
-const version = process.env['LAB_VERSION'] ?? '3.5.6';
+const version = storyRelease('3.5.6');
 const ON_DISK = { host: () => ({ be: { storage: [{ path: '/data1/be' }] }, folders: { fe_meta: '/data1/fe/meta' } }) };
 
 async function mountsOf(hosts: readonly Machine[]): Promise<string[]> {
@@ -29,21 +30,19 @@ const PHASES = [
   /starrocks-fe: move the data/,
 ];
 
-/** Three machines get a second disk, while a client writes all the time. */
+/** Three machines get a second disk. */
 describeInLab('a cluster whose data is on the root disk', () => {
   let lab: Lab;
-  let cluster: Cluster<LabHost>;
-  let client: WritingClient;
+  let cluster: LabCluster;
 
   const everywhere = (command: string) => Promise.all(lab.hosts.map(host => host.run(command)));
 
   beforeAll(async () => {
     lab = await startLab({ hosts: 3, docker: true });
     await importStarRocks(lab, version);
-    cluster = new Cluster(lab, { version });
+    cluster = new LabCluster(lab, { version });
     cluster.declare();
     await cluster.deploy();
-    client = await WritingClient.begin(lab.hosts);
   });
 
   afterAll(async () => {
@@ -90,7 +89,7 @@ describeInLab('a cluster whose data is on the root disk', () => {
   });
 
   it('has every row that it acknowledged meanwhile, on all replicas', async () => {
-    expect(await client.end()).toEqual({ lost: 0, differing: 0 });
+    expect(await (await cluster.client()).end()).toEqual({ lost: 0, differing: 0 });
   });
 
   it('starts no BE on the empty folder that a disk leaves when it is not mounted after a reboot', async () => {

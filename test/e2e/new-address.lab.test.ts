@@ -1,20 +1,22 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
-import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
+import { type Lab, startLab } from '../lab/lab.ts';
+import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
-import { becomes, Cluster, column, titlesOf } from './cluster.ts';
+import { becomes, column, titlesOf } from './cluster.ts';
 import { expectWhole } from './first.ts';
+import { LabCluster } from './lab-cluster.ts';
 
-const version = process.env['LAB_VERSION'] ?? '3.3.18';
+const version = storyRelease('3.3.18');
 
 describeInLab('the founding machine boots with another address', () => {
   let lab: Lab;
-  let cluster: Cluster<LabHost>;
+  let cluster: LabCluster;
 
   beforeAll(async () => {
     lab = await startLab({ hosts: 3, docker: true });
     await importStarRocks(lab, version);
-    cluster = new Cluster(lab, { version });
+    cluster = new LabCluster(lab, { version });
   });
 
   afterAll(async () => {

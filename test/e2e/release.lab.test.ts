@@ -1,58 +1,37 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { describeInLab, describeSideBySide } from '../lab/describe-in-lab.ts';
-import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
-import { isReal, neighbours } from '../lab/real-images.ts';
-import { importReleases } from '../lab/starrocks-images.ts';
-import { BE_PORT, Cluster, outcomesOf, problemsOf, QUERY_PORT, titlesOf, watched } from './cluster.ts';
-import { expectRelease, goesBack, releaseOf, switches } from './release.ts';
+import type { LabHost } from '../lab/lab.ts';
+import { storyReleases } from '../lab/real-images.ts';
+import { BE_PORT, outcomesOf, problemsOf, QUERY_PORT, titlesOf, watched } from './cluster.ts';
+import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { expectRelease, releaseOf, switches } from './release.ts';
 
-const [older, newer] = neighbours();
+const [older, newer] = storyReleases('3.4.10', '3.5.12');
 
 const ports = { 'starrocks-fe': QUERY_PORT, 'starrocks-be': BE_PORT } as const;
-const leads = async (cluster: Cluster): Promise<string> =>
+const leads = async (cluster: LabCluster): Promise<string> =>
   releaseOf((await cluster.run('status')).frontends.find(row => row['Role'] === 'LEADER'));
 
-/** Three clusters on nine machines, at the same time, because a cut connection is noticed late. */
+/** Gives a suite three machines of its own, with a cluster of the older release. */
+function olderCluster(): () => LabCluster {
+  let cluster: LabCluster;
+  // Nine machines on two processors may need more than 5 s to start a command.
+  inOwnLab({ machines: 3, version: older, next: newer, limits: { ssh: 20, query: 30 } }, made => {
+    cluster = made;
+    cluster.declare();
+    return cluster.deploy();
+  });
+  return () => cluster;
+}
+
+/** Three clusters side by side, because a cut connection is noticed late. */
 describeInLab('another release on real machines', () => {
-  let lab: Lab;
-  const clusters: Cluster<LabHost>[] = [];
-
-  beforeAll(async () => {
-    lab = await startLab({ hosts: 9, docker: true });
-    await importReleases(lab, [older, newer], { STANDIN_SPEED: '6' });
-    // Nine machines on two processors may need more than 5 s to start a command.
-    const limits = { ssh: 12, query: 24 };
-    for (const first of [0, 3, 6])
-      clusters.push(new Cluster(lab, { hosts: lab.hosts.slice(first, first + 3), limits }));
-    await Promise.all(
-      clusters.map(cluster => {
-        cluster.declare({ version: older });
-        return cluster.deploy();
-      }),
-    );
-  });
-
-  afterAll(async () => {
-    for (const cluster of clusters) cluster.remove();
-    await lab?.stop();
-  });
-
-  const nth = (index: number): Cluster<LabHost> => {
-    const found = clusters[index];
-    if (found === undefined) throw new Error(`there is no cluster ${index}`);
-    return found;
-  };
-
   /**
    * Deploys and cuts off a machine when its node stops; without `at`, the first one. All others must stay up and
    * balance.
    */
-  async function cutAt(
-    cluster: Cluster<LabHost>,
-    service: keyof typeof ports,
-    at?: LabHost,
-  ): Promise<[LabHost, RunReport]> {
+  async function cutAt(cluster: LabCluster, service: keyof typeof ports, at?: LabHost): Promise<[LabHost, RunReport]> {
     const title = new RegExp(`^upgrade ${service} on ${at?.address ?? '.*'}$`);
     const [report, fewest] = await watched(cluster.hosts, () =>
       cluster.deployWith(title, host => host.partition(ports[service])),
@@ -78,8 +57,10 @@ describeInLab('another release on real machines', () => {
 
   describe('of the next series', () => {
     describeSideBySide('whose trial BE is cut off', () => {
+      const own = olderCluster();
+
       it('stops at that machine, and tablets are balanced again on the others', async () => {
-        const cluster = nth(0);
+        const cluster = own();
         cluster.declare({ version: newer });
         const before = await cluster.containers(cluster.hosts.slice(1));
         const [host, report] = await cutAt(cluster, 'starrocks-be');
@@ -90,7 +71,7 @@ describeInLab('another release on real machines', () => {
       });
 
       it('goes back when the change is reverted midway', async () => {
-        const cluster = nth(0);
+        const cluster = own();
         cluster.declare({ version: older });
         const report = await cluster.deploy();
         expect(titlesOf(report)).toContain(`downgrade starrocks-be on ${cluster.host(0).address}`);
@@ -98,7 +79,7 @@ describeInLab('another release on real machines', () => {
       });
 
       it('stops when the machine of its second BE is cut off', async () => {
-        const cluster = nth(0);
+        const cluster = own();
         cluster.declare({ version: newer });
         const [host, report] = await cutAt(cluster, 'starrocks-be', cluster.host(1));
         expect(upgraded(report, 'starrocks-be')).toEqual([cluster.host(0).address]);
@@ -106,7 +87,7 @@ describeInLab('another release on real machines', () => {
       });
 
       it('is carried through by the next run although its leader dies at the moment of an FE step', async () => {
-        const cluster = nth(0);
+        const cluster = own();
         const leader = await cluster.leader();
         const report = await cluster.deployWith(/^upgrade starrocks-fe on/, () =>
           leader.run("pkill -KILL -f 'starrocks-fe[.]cjs|com[.]starrocks[.]StarRocksFE'"),
@@ -117,10 +98,12 @@ describeInLab('another release on real machines', () => {
     });
 
     describeSideBySide('whose followers are cut off', () => {
+      const own = olderCluster();
+
       let first: LabHost;
 
       it('stops at the machine of the first, and another release leads only at the end', async () => {
-        const cluster = nth(1);
+        const cluster = own();
         cluster.declare({ version: newer });
         const [host, report] = await cutAt(cluster, 'starrocks-fe');
         expect(upgraded(report, 'starrocks-be')).toHaveLength(3);
@@ -130,7 +113,7 @@ describeInLab('another release on real machines', () => {
       });
 
       it('stops at the machine of the second', async () => {
-        const cluster = nth(1);
+        const cluster = own();
         const leader = await cluster.leader();
         const second = cluster.hosts.find(host => host !== leader && host !== first);
         const [host] = await cutAt(cluster, 'starrocks-fe', second);
@@ -139,19 +122,18 @@ describeInLab('another release on real machines', () => {
       });
 
       it('is carried through by the next run', async () => {
-        const cluster = nth(1);
+        const cluster = own();
         const [, fewest] = await watched(cluster.hosts, () => cluster.deploy());
         expect([fewest.frontends, fewest.backends >= 2]).toEqual([2, true]);
         await expectRelease(cluster, newer);
       });
-
-      // The stand-in goes back in the sandbox.
-      if (isReal) goesBack(() => nth(1), older);
     });
 
     describeSideBySide('whose leader is in trouble', () => {
+      const own = olderCluster();
+
       it('stops when the machine of its third BE is cut off', async () => {
-        const cluster = nth(2);
+        const cluster = own();
         cluster.declare({ version: newer });
         const [host, report] = await cutAt(cluster, 'starrocks-be', cluster.host(2));
         expect(upgraded(report, 'starrocks-be')).toEqual([cluster.host(0).address, cluster.host(1).address]);
@@ -159,7 +141,7 @@ describeInLab('another release on real machines', () => {
       });
 
       it('stops when the machine of its leader is cut off at the last step of all', async () => {
-        const cluster = nth(2);
+        const cluster = own();
         const leader = await cluster.leader();
         await cutAt(cluster, 'starrocks-fe', leader);
         // A follower with the new release leads now.
@@ -168,12 +150,12 @@ describeInLab('another release on real machines', () => {
       });
 
       it('is carried through by the next run', async () => {
-        await nth(2).deploy();
-        await expectRelease(nth(2), newer);
+        await own().deploy();
+        await expectRelease(own(), newer);
       });
 
       it('stops when the machine of its leader reboots at the moment of an FE step, and the next run finishes', async () => {
-        const cluster = nth(2);
+        const cluster = own();
         cluster.declare({ version: newer, defaults: { fe_conf: { qe_max_connection: '4000' } } });
         const leader = await cluster.leader();
         const report = await cluster.deployWith(/^restart starrocks-fe on/, async () => {

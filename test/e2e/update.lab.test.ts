@@ -5,17 +5,19 @@ import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
+import { patience, storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { hasRelease, type OldRelease, unpackRelease } from '../old-release.ts';
-import { Cluster } from './cluster.ts';
 import { type ClusterOptions, clusterYaml } from './cluster-yaml.ts';
+import { LabCluster } from './lab-cluster.ts';
 
+const version = storyRelease('3.3.18');
 const PROGRAM = '.github/actions/deploy/dist/index.cjs';
 
 /** A repository and a cluster of an older release go on with this one: nobody touches a container without need. */
 function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
   let folder: string;
-  let cluster: Cluster;
+  let cluster: LabCluster;
   let before: readonly string[];
 
   const run = (program: string, ...args: readonly string[]) =>
@@ -38,7 +40,7 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
     git('commit', '-q', '--no-gpg-sign', '-m', message);
   };
   const declare = async (options: ClusterOptions): Promise<void> => {
-    writeFileSync(join(folder, 'cluster.yaml'), clusterYaml(lab(), options));
+    writeFileSync(join(folder, 'cluster.yaml'), clusterYaml(lab(), { version, ...options }));
     await succeeds('npm', 'run', '-s', 'compile');
     commit('Our cluster');
   };
@@ -52,7 +54,7 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), `starrocks-ha-${release}-`));
     execFileSync('git', ['init', '-q', '-b', 'main'], { cwd: folder });
-    cluster = new Cluster(lab());
+    cluster = new LabCluster(lab());
     if (release === '0.1.0') {
       unpackRelease(release, folder);
       appendFileSync(join(folder, '.git/info/exclude'), 'node_modules\n');
@@ -76,6 +78,7 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
     appendFileSync(join(folder, 'README.md'), '\n## Our on-call rota\n');
     await declare({});
     await succeeds('npm', 'run', '-s', 'deploy');
+    await cluster.client();
     before = await cluster.containers();
     expect(before).toHaveLength(2 * lab().hosts.length);
   });
@@ -106,7 +109,9 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
   it('starts containers of the old release with its own files, as after a crash', async () => {
     for (const host of lab().hosts) {
       expect((await host.run('docker restart starrocks-be starrocks-fe')).code).toBe(0);
-      await expect.poll(async () => (await run('npm', 'run', '-s', 'status')).code, { timeout: 120_000 }).toBe(0);
+      await expect
+        .poll(async () => (await run('npm', 'run', '-s', 'status')).code, { timeout: patience(120_000) })
+        .toBe(0);
     }
     before = await cluster.containers();
   });
@@ -118,6 +123,7 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
     const after = await cluster.containers();
     const touched = after.filter(line => !before.includes(line)).map(line => line.split(' ').slice(0, 2).join(' '));
     expect(touched).toEqual(lab().hosts.map(({ address }) => `${address} starrocks-fe`));
+    await cluster.expectAllRows();
   });
 }
 
@@ -127,7 +133,7 @@ describeInLab('an update of the program', () => {
 
     beforeAll(async () => {
       lab = await startLab({ hosts: 3, docker: true });
-      await importStarRocks(lab, '3.3.18');
+      await importStarRocks(lab, version);
     });
 
     afterAll(() => lab?.stop());

@@ -1,17 +1,20 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
-import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
+import { type Lab, startLab } from '../lab/lab.ts';
+import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
-import { Cluster } from './cluster.ts';
+import { LabCluster } from './lab-cluster.ts';
+
+const version = storyRelease('3.3.18');
 
 describeInLab('StarRocks without root', () => {
   let lab: Lab;
-  let cluster: Cluster<LabHost>;
+  let cluster: LabCluster;
 
   beforeAll(async () => {
     lab = await startLab({ hosts: 1, docker: true });
-    await importStarRocks(lab, '3.3.18');
-    cluster = new Cluster(lab, { version: '3.3.18' });
+    await importStarRocks(lab, version);
+    cluster = new LabCluster(lab, { version });
   });
 
   afterAll(async () => {

@@ -1,82 +1,128 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ask, type Row } from '../faults/ask.ts';
-import type { Machine } from './cluster.ts';
+import { type Login, query, type Row } from '../faults/ask.ts';
+import { patience } from '../lab/real-images.ts';
+import type { Named } from './cluster-yaml.ts';
 
-const DATABASE = 'orders_of_a_client';
-const TABLE = `${DATABASE}.orders`;
+export const CLIENT_DATABASE = 'orders_of_a_client';
+
+/** StarRocks repairs the replicas of these two kinds of table in different ways. */
+const TABLES = { orders: 'DUPLICATE KEY', stock: 'PRIMARY KEY' } as const;
+type Table = keyof typeof TABLES;
+const NAMES = Object.keys(TABLES) as readonly Table[];
 
 /** The statement that tells version and rows of each replica of a table. */
 export const replicasOf = (database: string, table: string): string =>
   `SELECT t.TABLET_ID, t.BE_ID, t.MAX_VERSION, t.NUM_ROW FROM information_schema.be_tablets t JOIN information_schema.partitions_meta p ON t.PARTITION_ID = p.PARTITION_ID WHERE p.DB_NAME = '${database}' AND p.TABLE_NAME = '${table}'`;
 
-/** How long replicas may need to get the rows that were written while their BE was away. */
-const COPIED_MS = 60_000;
-const PAUSE_MS = 200;
+/** How long a cluster may need to answer, and replicas to get the rows that were written while their BE was away. */
+const LIMIT_MS = patience(60_000);
+const PAUSE_MS = patience(250);
 
-/** Writes rows one after the other, whatever happens to the cluster. */
+/** Writes rows one after the other, whatever happens to the cluster, and knows which were acknowledged. */
 export class WritingClient {
-  readonly #frontends: readonly Machine[];
-  #acknowledged = 0;
+  readonly #frontends: readonly Named[];
+  readonly #login: Login;
+  readonly #acknowledged: Record<Table, number> = { orders: 0, stock: 0 };
+  #turn = 0;
   #isOver = false;
   #writing = Promise.resolve();
 
-  private constructor(frontends: readonly Machine[]) {
+  private constructor(frontends: readonly Named[], password: string) {
     this.#frontends = frontends;
+    this.#login = { password, limitMs: patience(4000) };
   }
 
-  /** Resolves when the first row is acknowledged. */
-  static async begin(frontends: readonly Machine[]): Promise<WritingClient> {
-    const client = new WritingClient(frontends);
-    await client.#ask(`CREATE DATABASE IF NOT EXISTS ${DATABASE}`);
-    await client.#ask(
-      `CREATE TABLE IF NOT EXISTS ${TABLE} (id BIGINT NOT NULL) DISTRIBUTED BY HASH (id) PROPERTIES ("replication_num" = "3")`,
-    );
-    await client.#write();
-    client.#writing = client.#goOn();
+  /** Resolves when each table has a row. @param frontends machines that may have an FE, now or later */
+  static async begin(frontends: readonly Named[], password = ''): Promise<WritingClient> {
+    const client = new WritingClient(frontends, password);
+    const replicas = Math.min(3, (await client.#insist('SHOW BACKENDS')).length);
+    await client.#insist(`CREATE DATABASE IF NOT EXISTS ${CLIENT_DATABASE}`);
+    for (const table of NAMES) {
+      await client.#insist(
+        `CREATE TABLE IF NOT EXISTS ${CLIENT_DATABASE}.${table} (id BIGINT NOT NULL) ${TABLES[table]} (id) DISTRIBUTED BY HASH (id) BUCKETS 3 PROPERTIES ("replication_num" = "${replicas}")`,
+      );
+      await client.#insist(client.#nextRow(table));
+      client.#acknowledged[table] += 1;
+    }
+    client.#writing = client.#keepWriting();
     return client;
   }
 
-  /** Returns how many acknowledged rows are gone, and how many tablets have replicas that stay different. */
+  /** Rows that the cluster has acknowledged so far. */
+  get written(): number {
+    return NAMES.reduce((sum, table) => sum + this.#acknowledged[table], 0);
+  }
+
+  /** Returns how many acknowledged rows are gone. The client writes on. */
+  async lostRows(): Promise<number> {
+    let lost = 0;
+    for (const table of NAMES) {
+      const last = this.#acknowledged[table];
+      const counting = `SELECT COUNT(DISTINCT id) AS found FROM ${CLIENT_DATABASE}.${table} WHERE id <= ${last}`;
+      const [row] = await this.#insist(counting);
+      lost += last - Number(row?.['found']);
+    }
+    return lost;
+  }
+
+  /** Stops writing. Returns how many acknowledged rows are gone, and how many tablets have replicas that stay different. */
   async end(): Promise<{ readonly lost: number; readonly differing: number }> {
-    this.#isOver = true;
+    this.stop();
     await this.#writing;
-    const late = performance.now() + COPIED_MS;
-    let differing = differingTablets(await this.#ask(replicasOf(DATABASE, 'orders')));
+    const late = performance.now() + LIMIT_MS;
+    let differing = await this.#differingTablets();
     while (differing > 0 && performance.now() < late) {
       await sleep(PAUSE_MS);
-      differing = differingTablets(await this.#ask(replicasOf(DATABASE, 'orders')));
+      differing = await this.#differingTablets();
     }
-    const [row] = await this.#ask(`SELECT COUNT(DISTINCT id) AS found FROM ${TABLE} WHERE id <= ${this.#acknowledged}`);
-    return { lost: this.#acknowledged - Number(row?.['found']), differing };
+    return { lost: await this.lostRows(), differing };
   }
 
-  async #goOn(): Promise<void> {
+  stop(): void {
+    this.#isOver = true;
+  }
+
+  #nextRow(table: Table): string {
+    return `INSERT INTO ${CLIENT_DATABASE}.${table} VALUES (${this.#acknowledged[table] + 1})`;
+  }
+
+  async #keepWriting(): Promise<void> {
     while (!this.#isOver) {
-      await this.#write();
+      const table = this.#acknowledged.orders > this.#acknowledged.stock ? 'stock' : 'orders';
+      if (!((await this.#send(this.#nextRow(table))) instanceof Error)) this.#acknowledged[table] += 1;
       await sleep(PAUSE_MS);
     }
   }
 
-  async #write(): Promise<void> {
-    await this.#ask(`INSERT INTO ${TABLE} VALUES (${this.#acknowledged + 1})`);
-    this.#acknowledged += 1;
+  /** Counts the tablets whose replicas have not all the same version and the same number of rows. */
+  async #differingTablets(): Promise<number> {
+    const contents = new Map<string, Set<string>>();
+    for (const table of NAMES) {
+      for (const row of await this.#insist(replicasOf(CLIENT_DATABASE, table))) {
+        const tablet = `${table} ${row['TABLET_ID']}`;
+        contents.set(tablet, (contents.get(tablet) ?? new Set()).add(`${row['MAX_VERSION']} ${row['NUM_ROW']}`));
+      }
+    }
+    return [...contents.values()].filter(one => one.size > 1).length;
   }
 
-  /** Asks one FE after the other until one has done it. */
-  async #ask(statement: string): Promise<readonly Row[]> {
-    for (let turn = 0; ; turn += 1) {
-      const frontend = this.#frontends[turn % this.#frontends.length];
-      const rows = frontend === undefined ? null : await ask(frontend.address, statement);
-      if (rows !== null) return rows;
+  /** Asks one FE after the other until one has done it. Throws the last error when the time is over. */
+  async #insist(statement: string): Promise<readonly Row[]> {
+    const late = performance.now() + LIMIT_MS;
+    for (;;) {
+      const answer = await this.#send(statement);
+      if (!(answer instanceof Error)) return answer;
+      if (performance.now() > late) throw new Error(`No FE did this for the client: ${statement}: ${answer.message}`);
       await sleep(PAUSE_MS);
     }
   }
-}
 
-/** Counts the tablets whose replicas have not all the same version and the same number of rows. */
-function differingTablets(replicas: readonly Row[]): number {
-  const contents = new Map<string, Set<string>>();
-  for (const { TABLET_ID: tablet = '', MAX_VERSION: version, NUM_ROW: rows } of replicas)
-    contents.set(tablet, (contents.get(tablet) ?? new Set()).add(`${version} ${rows}`));
-  return [...contents.values()].filter(one => one.size > 1).length;
+  /** Stays with one FE until that fails, as a driver does. */
+  #send(statement: string): Promise<readonly Row[] | Error> {
+    const { address = '' } = this.#frontends[this.#turn % this.#frontends.length] ?? {};
+    return query(address, statement, this.#login).catch((error: Error) => {
+      this.#turn += 1;
+      return error;
+    });
+  }
 }

@@ -1,22 +1,35 @@
-import { createConnection, type RowDataPacket } from 'mysql2/promise';
+import { createConnection } from 'mysql2/promise';
 
 export type Row = Readonly<Record<string, string>>;
 
-const LIMIT_MS = 4000;
+export interface Login {
+  /** That of root. */
+  readonly password?: string;
+  /** For the connection, and again for the statement. */
+  readonly limitMs: number;
+}
 
-/** Returns the rows of the FE on this machine, over a new connection; null if it does not answer. */
-export async function ask(host: string, statement: string): Promise<readonly Row[] | null> {
-  const connection = await createConnection({ host, port: 9030, user: 'root', connectTimeout: LIMIT_MS }).catch(
-    () => null,
-  );
-  if (connection === null) return null;
+/** Returns the rows of the FE on this machine, over a new connection. Throws if it refuses, or does not answer in time. */
+export async function query(host: string, sql: string, { password = '', limitMs }: Login): Promise<Row[]> {
+  const connection = await createConnection({
+    host,
+    port: 9030,
+    user: 'root',
+    password,
+    connectTimeout: limitMs,
+    maxPreparedStatements: 1,
+    // The stand-in gives every column the type of a text.
+    typeCast: field => field.string() ?? 'NULL',
+  });
   connection.on('error', () => undefined);
   try {
-    const [rows] = await connection.query<RowDataPacket[]>({ sql: statement, timeout: LIMIT_MS });
-    return rows as Row[];
-  } catch {
-    return null;
+    const [rows] = await connection.query({ sql, timeout: limitMs });
+    return Array.isArray(rows) ? (rows as Row[]) : [];
   } finally {
     connection.destroy();
   }
 }
+
+/** The same for an observer, which cannot wait: null if the FE does not answer within 4 s. */
+export const ask = (host: string, statement: string): Promise<readonly Row[] | null> =>
+  query(host, statement, { limitMs: 4000 }).catch(() => null);

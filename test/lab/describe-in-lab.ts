@@ -1,6 +1,6 @@
 import { describe, it, vi } from 'vitest';
 import { labAvailable } from './available.ts';
-import { patience } from './real-images.ts';
+import { isReal, patience } from './real-images.ts';
 
 vi.setConfig({ testTimeout: patience(300_000), hookTimeout: patience(300_000) });
 
@@ -25,8 +25,8 @@ export function describeInLab(name: string, tests: () => void): void {
 
 /**
  * Declares a suite that runs beside others of its kind, with its own tests in order. `describe.sequential` alone would
- * wait for the suite before it.
+ * wait for the suite before it. Real clusters need the machine for themselves, so they run one after the other.
  */
 export function describeSideBySide(name: string, tests: () => void): void {
-  describe.concurrent(name, () => void describe.sequential('in order', tests));
+  (isReal ? describe : describe.concurrent)(name, () => void describe.sequential('in order', tests));
 }

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import type { ProcessPromise } from 'zx';
 import { labRoot } from './available.ts';
+import type { ImageConfig } from './real-images.ts';
 import { ip, shell } from './shell.ts';
 
 export interface CommandResult {
@@ -52,9 +53,11 @@ export interface Image {
   readonly file: string;
   /** For example `starrocks/fe-ubuntu:4.2.0`. */
   readonly name: string;
-  readonly env?: Variables;
+  readonly config?: ImageConfig;
   /** It gets the lab's Node as /usr/bin/node, without a copy. */
   readonly borrowsNode?: boolean;
+  /** It gets all files of this folder, without a copy: real images have gigabytes, and each machine has an engine. */
+  readonly linksTo?: string;
 }
 
 /** A cable from the host to a bridge. */
@@ -198,15 +201,14 @@ class Host implements LabHost {
       ! cat /dev/zero 2>/dev/null >${path}/lab-filler`);
   }
 
-  async importImage({ file, name, env = {}, borrowsNode }: Image): Promise<void> {
-    // Use the engine's socket from outside, because the host may not see the file.
-    const docker = ['docker', '--host', `unix://${this.root}/run/docker.sock`];
-    const changes = Object.entries(env).flatMap(([key, value]) => ['--change', `ENV ${key}=${value}`]);
-    await shell`${docker} import ${changes} ${file} ${name}`;
-    if (!borrowsNode) return;
+  async importImage({ file, name, config = {}, borrowsNode, linksTo }: Image): Promise<void> {
+    const docker = dockerOf(this);
+    await shell`${docker} import ${instructionsOf(config).flatMap(line => ['--change', line])} ${file} ${name}`;
+    if (!borrowsNode && linksTo === undefined) return;
     const { stdout } = await shell`${docker} image inspect --format ${'{{.GraphDriver.Data.UpperDir}}'} ${name}`;
-    const { node, state } = this.#machine;
-    await link(node, join(state, stdout.trim().replace('/var/lib/', ''), 'usr/bin/node'));
+    const layer = join(this.#machine.state, stdout.trim().replace('/var/lib/', ''));
+    if (borrowsNode) await link(this.#machine.node, join(layer, 'usr/bin/node'));
+    if (linksTo !== undefined) await shell`cp --archive --link ${linksTo}/. ${layer}`;
   }
 
   get root(): string {
@@ -253,4 +255,18 @@ class Host implements LabHost {
 
 function linkName(machine: Machine, index: number): string {
   return index === 0 ? machine.namespace : `${machine.namespace}x${index}`;
+}
+
+/** The words of a docker command for the engine of this host. It runs outside, where it sees the files of this machine. */
+export const dockerOf = ({ root }: LabHost): string[] => ['docker', '--host', `unix://${root}/run/docker.sock`];
+
+/** Returns the lines of a Dockerfile that give an image this configuration. */
+function instructionsOf({ Env, Entrypoint, Cmd, WorkingDir, User }: ImageConfig): string[] {
+  return [
+    ...(Env ?? []).map(pair => `ENV ${pair.replace(/(?<==).*/s, value => JSON.stringify(value))}`),
+    ...(Entrypoint ? [`ENTRYPOINT ${JSON.stringify(Entrypoint)}`] : []),
+    ...(Cmd ? [`CMD ${JSON.stringify(Cmd)}`] : []),
+    ...(WorkingDir ? [`WORKDIR ${WorkingDir}`] : []),
+    ...(User ? [`USER ${User}`] : []),
+  ];
 }

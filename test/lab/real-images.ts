@@ -1,28 +1,51 @@
-type Kind = 'fe' | 'be';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 
-/** Variables that name real images as tar files, and their releases. The second pair is the upgrade of the first. */
-const variables = [
-  { version: 'LAB_VERSION', fe: 'LAB_FE_IMAGE', be: 'LAB_BE_IMAGE' },
-  { version: 'LAB_NEXT_VERSION', fe: 'LAB_NEXT_FE_IMAGE', be: 'LAB_NEXT_BE_IMAGE' },
-] as const;
+export type Kind = 'fe' | 'be';
 
-export const isReal = [variables[0].fe, variables[0].be].some(name => process.env[name] !== undefined);
-
-/** Returns the file of a release's real image; undefined if the stand-in plays that release. */
-export function realImage(kind: Kind, version: string): string | undefined {
-  const [first, next] = variables;
-  return process.env[version === process.env[next.version] ? next[kind] : first[kind]];
+/** The part of `docker image inspect` that says how a container of the image starts. */
+export interface ImageConfig {
+  readonly Env?: readonly string[] | null;
+  readonly Entrypoint?: readonly string[] | null;
+  readonly Cmd?: readonly string[] | null;
+  readonly WorkingDir?: string;
+  readonly User?: string;
 }
 
-/** Returns a release and one of the next series. Throws if real images are given for only one of them. */
-export function neighbours(): readonly [older: string, newer: string] {
-  const [older, newer] = variables.map(({ version }) => process.env[version]);
-  if (older !== undefined && newer !== undefined) return [older, newer];
-  if (isReal || older !== undefined || newer !== undefined) {
-    const names = variables.flatMap(({ version, fe, be }) => [version, fe, be]).join(', ');
-    throw new Error(`A change of release needs the images of two neighbouring series: set ${names}.`);
-  }
-  return ['3.4.10', '3.5.12'];
+/** What `npm run test:real` tells the stories. */
+export interface RealRun {
+  /** Holds the unpacked images: see `unpackedAt`. */
+  readonly folder: string;
+  readonly release: string;
+  /** The release to which stories change; null if none was named. */
+  readonly next: string | null;
+}
+
+export const REAL_RUN_VARIABLE = 'LAB_REAL_RUN';
+
+const run: RealRun | null = JSON.parse(process.env[REAL_RUN_VARIABLE] ?? 'null');
+
+export const isReal = run !== null;
+
+/** Returns the folder with the root file system of an image. Its `ImageConfig` lies beside it, with the ending `.json`. */
+export const unpackedAt = (folder: string, release: string, kind: Kind): string => join(folder, release, kind);
+
+/** Returns a real image of this run; null if the stand-in plays StarRocks. */
+export function realImage(kind: Kind, release: string): { readonly root: string; readonly config: ImageConfig } | null {
+  if (run === null) return null;
+  const root = unpackedAt(run.folder, release, kind);
+  if (!existsSync(root)) throw new Error(`A story asks for ${release}, and this run has ${run.release}.`);
+  return { root, config: JSON.parse(readFileSync(`${root}.json`, 'utf8')) };
+}
+
+/** Returns the release of a story: that of the real images, or else the one that the stand-in shall play. */
+export const storyRelease = (played: string): string => run?.release ?? played;
+
+/** The same for a story that changes the release. Throws if the run has real images of only one. */
+export function storyReleases(older: string, newer: string): readonly [older: string, newer: string] {
+  if (run === null) return [older, newer];
+  if (run.next === null) throw new Error('This story changes the release: name the second one with --next.');
+  return [run.release, run.next];
 }
 
 /** Extends time limits for real images: a real FE takes 10 to 45 s to start, and several of them share this machine. */

@@ -4,16 +4,22 @@ import { join } from 'node:path';
 import { buildImageTar } from '../stand-in/image.ts';
 import type { Variables } from './host.ts';
 import type { Lab } from './lab.ts';
-import { realImage } from './real-images.ts';
+import { isReal, type Kind, realImage } from './real-images.ts';
+import { shell } from './shell.ts';
 
 /** The periods of the stand-in, such as heartbeats, are this much shorter than those of StarRocks. */
 export const QUICK: Variables = { STANDIN_SPEED: '6' };
 
+export const KINDS: readonly Kind[] = ['fe', 'be'];
+
+/** The name that a cluster.yaml without `images` uses. */
+export const imageOf = (kind: Kind, version: string): string => `starrocks/${kind}-ubuntu:${version}`;
+
 /**
- * Imports the FE and BE images of a release into every engine of a lab, under the names that a cluster.yaml without
- * `images` uses: the real ones that the environment names, or else those of the stand-in.
+ * Imports the FE and BE images of a release into every engine of a lab: real ones in a run of `npm run test:real`, and
+ * otherwise those of the stand-in.
  *
- * @param env environment of every container, for example `STANDIN_SPEED`
+ * @param env environment of every container of the stand-in, for example `STANDIN_SPEED`
  */
 export async function importStarRocks(
   lab: Pick<Lab, 'importImage'>,
@@ -22,36 +28,36 @@ export async function importStarRocks(
 ): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'lab-images-'));
   try {
-    for (const kind of ['fe', 'be'] as const) {
-      const real = realImage(kind, version);
-      const file = real ?? join(folder, `${kind}.tar`);
-      if (real === undefined) await buildImageTar(kind, file, { version });
-      await lab.importImage({ file, name: imageOf(kind, version), env, borrowsNode: real === undefined });
+    for (const kind of KINDS) {
+      const [file, name, real] = [join(folder, `${kind}.tar`), imageOf(kind, version), realImage(kind, version)];
+      if (real === null) {
+        await buildImageTar(kind, file, { version });
+        const config = { Env: Object.entries(env).map(([key, value]) => `${key}=${value}`) };
+        await lab.importImage({ file, name, config, borrowsNode: true });
+      } else {
+        // An engine keeps equal layers once, so the empty one has a file with the name of its image.
+        await shell({ cwd: folder })`echo ${name} >.lab-image && tar -cf ${file} .lab-image`;
+        await lab.importImage({ file, name, config: real.config, linksTo: real.root });
+      }
     }
   } finally {
     await rm(folder, { recursive: true });
   }
 }
 
-const imageOf = (kind: 'fe' | 'be', version: string): string => `starrocks/${kind}-ubuntu:${version}`;
-
-/**
- * Puts the images of two releases into every engine. Imports real ones; otherwise the stand-in plays the second release
- * too.
- */
+/** Puts the images of two releases into every engine. */
 export async function importReleases(
   lab: Lab,
   [first, second]: readonly [string, string],
   env: Variables = QUICK,
 ): Promise<void> {
   await importStarRocks(lab, first, env);
-  if (realImage('fe', second) ?? realImage('be', second)) return importStarRocks(lab, second, env);
-  await playRelease(lab, first, second);
+  await (isReal ? importStarRocks(lab, second) : playRelease(lab, first, second));
 }
 
-/** Gives the imported images the name of another release, which is much faster than another import. */
+/** Gives the stand-in's images the name of another release, which is much faster than another import. */
 async function playRelease(lab: Lab, imported: string, version: string): Promise<void> {
-  const commands = (['fe', 'be'] as const).map(
+  const commands = KINDS.map(
     kind => `docker create --name player ${imageOf(kind, imported)} true &&
       docker commit --change 'ENV STANDIN_VERSION=${version}' player ${imageOf(kind, version)} && docker rm player`,
   );

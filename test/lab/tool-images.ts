@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { copyFile, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
@@ -9,21 +9,23 @@ import { shell } from './shell.ts';
 const { prometheus, alertmanager, grafana, haproxy, keepalived } = schema.properties.images.properties;
 const PROGRAM = join(import.meta.dirname, '../stand-in/tool.cjs');
 
-/**
- * Makes the images that a deploy runs for `monitoring` in every engine, from one that is there already.
- * @param base any image with Node, such as the stand-in's `starrocks/fe-ubuntu:3.3.18`
- */
-export async function importTools(lab: Lab, base: string): Promise<void> {
-  await Promise.all(
-    lab.hosts.map(async ({ root }) => {
-      const docker = ['docker', '--host', `unix://${root}/run/docker.sock`];
-      await shell`${docker} create --name player ${base} true`;
-      await shell`${docker} cp ${PROGRAM} player:/tool.cjs`;
-      for (const { default: image } of [prometheus, alertmanager, grafana])
-        await shell`${docker} commit --change ${'ENTRYPOINT ["node", "/tool.cjs"]'} player ${image}`;
-      await shell`${docker} rm player`;
-    }),
-  );
+/** Makes the images that a deploy runs for `monitoring` in every engine, with a small program that plays these tools. */
+export async function importTools(lab: Pick<Lab, 'importImage'>): Promise<void> {
+  const folder = await mkdtemp(join(tmpdir(), 'lab-tools-'));
+  const file = join(folder, 'image.tar');
+  try {
+    for (const { default: name } of [prometheus, alertmanager, grafana]) {
+      await buildTar(file, ['node', 'sh', 'grep'], async root => {
+        await rm(join(root, 'usr/bin/node'));
+        // An engine keeps equal layers once, and each must get Node.
+        await writeFile(join(root, '.lab-image'), name);
+        await copyFile(PROGRAM, join(root, 'tool.cjs'));
+      });
+      await lab.importImage({ file, name, config: { Entrypoint: ['node', '/tool.cjs'] }, borrowsNode: true });
+    }
+  } finally {
+    await rm(folder, { recursive: true });
+  }
 }
 
 /** What `importProxies` needs beyond a lab. */

@@ -2,8 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { importStarRocks } from '../lab/starrocks-images.ts';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { buildImageTar } from './image.ts';
 
 let folder: string;
@@ -46,14 +45,4 @@ it('brings every library its programs need: they run with no other root', () => 
     }).trim();
   expect(run(process.execPath, '--version')).toBe(process.version);
   expect(run('bash', '-c', 'echo $((1+1))')).toBe('2');
-});
-
-it('gives way to the real images that a person names', async () => {
-  vi.stubEnv('LAB_FE_IMAGE', '/images/fe.tar').stubEnv('LAB_BE_IMAGE', '/images/be.tar');
-  const importImage = vi.fn();
-  await importStarRocks({ importImage }, '3.5.1').finally(() => vi.unstubAllEnvs());
-  expect(importImage.mock.calls.flat()).toMatchObject([
-    { file: '/images/fe.tar', name: 'starrocks/fe-ubuntu:3.5.1', borrowsNode: false },
-    { file: '/images/be.tar', name: 'starrocks/be-ubuntu:3.5.1', borrowsNode: false },
-  ]);
 });

@@ -1,0 +1,72 @@
+import { afterAll, beforeAll, expect } from 'vitest';
+import type { RunReport } from '#deploy/report/run-report.ts';
+import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
+import { importReleases, importStarRocks } from '../lab/starrocks-images.ts';
+import { Cluster, type Options } from './cluster.ts';
+import { WritingClient } from './writing-client.ts';
+
+/**
+ * A cluster on the machines of a lab. From its first deploy on, it has tables with rows and a client that writes all the
+ * time. After each deploy, it must have every row that it has acknowledged.
+ */
+export class LabCluster extends Cluster<LabHost> {
+  #client: Promise<WritingClient> | null = null;
+
+  /** Returns the client, and starts it first if none writes yet. */
+  client(): Promise<WritingClient> {
+    this.#client ??= WritingClient.begin(this.hosts, this.project.env['STARROCKS_PASSWORD']);
+    return this.#client;
+  }
+
+  async expectAllRows(): Promise<void> {
+    expect(await (await this.client()).lostRows(), 'acknowledged rows that are gone').toBe(0);
+  }
+
+  override async deploy(): Promise<RunReport> {
+    const report = await super.deploy();
+    await this.expectAllRows();
+    return report;
+  }
+
+  override wipe(): Promise<void> {
+    this.#stopClient();
+    return super.wipe();
+  }
+
+  override remove(): void {
+    this.#stopClient();
+    super.remove();
+  }
+
+  #stopClient(): void {
+    // A client that could not begin has failed its test already.
+    this.#client?.then(client => client.stop()).catch(() => undefined);
+    this.#client = null;
+  }
+}
+
+interface Wanted extends Pick<Options<LabHost>, 'limits' | 'watch'> {
+  readonly machines: number;
+  /** The release of the cluster. */
+  readonly version: string;
+  /** A second release, whose images the machines have too. */
+  readonly next?: string;
+}
+
+/** Gives the suite that calls it a lab of its own. `ready` gets the cluster before the first test; nothing is deployed yet. */
+export function inOwnLab({ machines, next, ...options }: Wanted, ready: (cluster: LabCluster) => unknown): void {
+  let lab: Lab | undefined;
+  let cluster: LabCluster | undefined;
+
+  beforeAll(async () => {
+    lab = await startLab({ hosts: machines, docker: true });
+    await (next === undefined ? importStarRocks(lab, options.version) : importReleases(lab, [options.version, next]));
+    cluster = new LabCluster(lab, options);
+    await ready(cluster);
+  });
+
+  afterAll(async () => {
+    cluster?.remove();
+    await lab?.stop();
+  });
+}

@@ -1,0 +1,36 @@
+import { expect, it } from 'vitest';
+import { lowestWayBack } from '#compiler/releases/path.ts';
+import { describeInLab } from '../lab/describe-in-lab.ts';
+import { storyReleases } from '../lab/real-images.ts';
+import { titlesOf } from './cluster.ts';
+import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { expectRelease, goesBack } from './release.ts';
+
+const [older, newer] = storyReleases('4.1.8', '4.1.9');
+
+/** Each BE misses writes while it restarts, and must get them before the next one may stop. */
+describeInLab('a change of release while a client writes', () => {
+  let cluster: LabCluster;
+  inOwnLab({ machines: 3, version: older, next: newer }, made => {
+    cluster = made;
+    cluster.declare();
+    return cluster.deploy();
+  });
+
+  it('goes up in one run: BEs, followers, leader', async () => {
+    const [client, leader] = [await cluster.client(), await cluster.leader()];
+    const before = client.written;
+    cluster.declare({ version: newer });
+    const order = titlesOf(await cluster.deploy()).filter(title => title.startsWith('upgrade'));
+    expect(order.map(title => /starrocks-(fe|be)/.exec(title)?.[1])).toEqual(['be', 'be', 'be', 'fe', 'fe', 'fe']);
+    expect(order.at(-1)).toBe(`upgrade starrocks-fe on ${leader.address}`);
+    expect(client.written).toBeGreaterThan(before + order.length);
+    await expectRelease(cluster, newer);
+  });
+
+  if (lowestWayBack(older, newer) === null) goesBack(() => cluster, older);
+
+  it('leaves every acknowledged row on all replicas', async () => {
+    expect(await (await cluster.client()).end()).toEqual({ lost: 0, differing: 0 });
+  });
+});
