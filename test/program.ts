@@ -5,9 +5,6 @@ import { bundle } from '../.github/actions/deploy/build.ts';
 
 const VARIABLE = 'STARROCKS_HA_TEST_PROGRAM';
 
-/** Environment of tests in a changed copy of the project, which the program bundled before would not show. */
-export const FROM_SOURCES = { [VARIABLE]: '' };
-
 /** Returns the words behind `node` that start the program from today's sources. */
 export function program(): readonly string[] {
   const built = process.env[VARIABLE];

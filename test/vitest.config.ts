@@ -20,6 +20,9 @@ const STORIES = ['start', 'interruption', 'cancel', 'action', 'told-at-github'].
   name => `test/e2e/${name}.sandbox.test.ts`,
 );
 
+/** It needs programs that take minutes to build. */
+const LINTERS = 'test/workflows/linters.test.ts';
+
 export default defineConfig({
   plugins: [textFiles],
   test: {
@@ -54,13 +57,14 @@ export default defineConfig({
           include: isProject
             ? ['test/check/**/*.test.ts', 'test/workflows/*.test.ts']
             : ['test/check/generated.test.ts'],
-          exclude: ['**/*.lab.test.ts'],
+          exclude: ['**/*.lab.test.ts', LINTERS],
           testTimeout: 60_000,
           hookTimeout: 60_000,
           // It imports JSON without saying so, which only a bundler takes.
           server: { deps: { inline: [/@actions\/(languageservice|workflow-parser)/, /older-workflow-parser/] } },
         },
       },
+      { extends: true, test: { name: 'linters', include: isProject ? [LINTERS] : [], testTimeout: 60_000 } },
       {
         extends: true,
         test: {

@@ -1,4 +1,4 @@
-# This repository's own tests, without machines: sandbox and units. The full lab needs root on Debian 12: .ci/run.
+# This repository's own tests for each change. nightly.yml runs the others.
 name: ci
 on:
   pull_request:
@@ -10,13 +10,9 @@ jobs:
     # A repository that was made from this template has a cluster to look after, and not this project.
     if: github.event.repository.is_template
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 30
     permissions:
       contents: read
-    strategy:
-      fail-fast: false
-      matrix:
-        node: ['20', '24']
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -24,8 +20,22 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
-          node-version: ${{ matrix.node }}
+          node-version: '24'
       - run: npm ci
-      - run: npm run lint
       - run: npm test
-      - run: npm run test:rest
+
+  lab:
+    if: github.event.repository.is_template
+    runs-on: ubuntu-24.04
+    timeout-minutes: 40
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+          fetch-depth: 0
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: '20'
+      - run: bash .ci/in-debian

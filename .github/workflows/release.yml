@@ -6,8 +6,15 @@ on:
     tags: ['v*']
 permissions: {}
 jobs:
-  release:
+  nightly:
     # A repository that was made from this template has tags of its own.
+    if: github.event.repository.is_template
+    permissions:
+      contents: read
+    uses: ./.github/workflows/nightly.yml
+
+  release:
+    needs: nightly
     if: github.event.repository.is_template
     runs-on: ubuntu-24.04
     timeout-minutes: 60
@@ -28,7 +35,6 @@ jobs:
       - run: npm ci
       - run: npm run lint
       - run: npm test
-      - run: npm run test:rest
       - run: node .ci/release.mjs pack
       - uses: actions/attest-build-provenance@a2bbfa25375fe432b6a289bc6b6cd05ecd0c4c32 # v4.1.0
         with:

@@ -176,6 +176,8 @@ const MUTATIONS: readonly (readonly [rule: string, file: string, from: string, t
     '    runs-on: ubuntu-24.04\n    timeout-minutes: 5\n',
   ],
   ['runners of the repository variables, one for pull requests alone', 'ci.yml', 'ubuntu-24.04', 'ubuntu-latest'],
+  ['a release only after all tests, also on real StarRocks', 'release.yml', '    needs: nightly\n', ''],
+  ['real StarRocks of each series that gets fixes, and the change to the next', 'nightly.yml', '3.5.21', '3.5.20'],
   ["the project's own workflows in the template alone", 'ci.yml', '    if: github.event.repository.is_template\n', ''],
   ['machines for the head of main only', 'repair.yml', "    if: github.ref == 'refs/heads/main'\n", ''],
   ['machines for the head of main only', 'deploy-cluster.yml', "    if: github.ref == 'refs/heads/main'\n", ''],

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { parse } from 'yaml';
+import { SERIES } from '#compiler/releases/release-table.ts';
 import { VERB_NAMES } from '#deploy/verbs.ts';
 import { CHOICES } from '../check/verbs-table.ts';
 import { type Job, parseWorkflow, type Step, type Workflow, type Yaml } from './workflow-file.ts';
@@ -21,6 +22,7 @@ const silent = { name: 'starrocks', deployment: false };
 const JOBS: Readonly<Record<string, Allowed>> = {
   'backup.yml/backup': { permissions: read, environment: silent, machines: true },
   'backup.yml/clusters': { permissions: read },
+  'ci.yml/lab': { permissions: read },
   'ci.yml/test': { permissions: read },
   'deploy.yml/clusters': { permissions: { ...read, actions: 'read' } },
   'deploy.yml/cluster': { permissions: read },
@@ -29,9 +31,13 @@ const JOBS: Readonly<Record<string, Allowed>> = {
   'deploy-cluster.yml/deploy': { permissions: read, environment: { name: 'starrocks' }, machines: true },
   'drift.yml/clusters': { permissions: read },
   'drift.yml/drift': { permissions: { ...read, issues: 'write' }, environment: silent, machines: true },
+  'nightly.yml/all': { permissions: read },
+  'nightly.yml/images': { permissions: read },
+  'nightly.yml/starrocks': { permissions: read },
   'pull-request.yml/check': { permissions: read },
   'pull-request.yml/plan': { permissions: { ...read, 'pull-requests': 'write' } },
   'pull-request.yml/gate': { permissions: {} },
+  'release.yml/nightly': { permissions: read },
   'release.yml/release': { permissions: { contents: 'write', 'id-token': 'write', attestations: 'write' } },
   'repair.yml/repair': { permissions: read, environment: { name: 'starrocks' }, machines: true },
   'update.yml/update': { permissions: { contents: 'write', 'pull-requests': 'write' } },
@@ -44,6 +50,7 @@ const EVENTS: Readonly<Record<string, Yaml>> = {
   'deploy.yml': { push: { branches: ['main'] }, workflow_dispatch: null },
   'deploy-cluster.yml': { workflow_call: 'any' },
   'drift.yml': { schedule: 'any', workflow_dispatch: null },
+  'nightly.yml': { schedule: 'any', workflow_dispatch: null, workflow_call: null },
   'pull-request.yml': { pull_request: null, merge_group: { types: ['checks_requested'] } },
   'release.yml': { push: { tags: ['v*'] } },
   'repair.yml': { workflow_dispatch: 'any' },
@@ -53,6 +60,7 @@ const EVENTS: Readonly<Record<string, Yaml>> = {
 const ACTION = './.github/actions/deploy';
 /** Deploys one cluster; `deploy.yml` calls it for each. */
 const DEPLOY_CLUSTER = './.github/workflows/deploy-cluster.yml';
+const NIGHTLY = './.github/workflows/nightly.yml';
 const SECRETS: Yaml = {
   'ssh-key': '${{ secrets.SSH_PRIVATE_KEY }}',
   'ssh-passphrase': '${{ secrets.SSH_PASSPHRASE }}',
@@ -70,7 +78,7 @@ const RUNNER = "${{ vars.STARROCKS_RUNNER || 'ubuntu-24.04' }}";
 const PULL_REQUEST_RUNNER = "${{ vars.STARROCKS_PULL_REQUEST_RUNNER || 'ubuntu-24.04' }}";
 
 /** These serve this project, and not a cluster: they run nowhere else. */
-const PROJECT: ReadonlySet<string> = new Set(['ci.yml', 'release.yml']);
+const PROJECT: ReadonlySet<string> = new Set(['ci.yml', 'nightly.yml', 'release.yml']);
 
 function runnerOf(workflow: Workflow): string {
   if (PROJECT.has(workflow.file)) return 'ubuntu-24.04';
@@ -296,6 +304,22 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
   "the project's own workflows in the template alone": context =>
     jobsOf(context)
       .filter(({ workflow, job }) => PROJECT.has(workflow.file) !== (job.if === 'github.event.repository.is_template'))
+      .map(({ name }) => name),
+
+  'a release only after all tests, also on real StarRocks': ({ workflows }) =>
+    workflows
+      .filter(({ file }) => file === 'release.yml')
+      .filter(({ jobs: { nightly, release } }) => nightly?.uses !== NIGHTLY || release?.needs !== 'nightly')
+      .map(({ file }) => file),
+
+  'real StarRocks of each series that gets fixes, and the change to the next': context =>
+    jobsOf(context)
+      .filter(({ name }) => name === 'nightly.yml/starrocks')
+      .filter(({ job }) => {
+        const newest = SERIES.filter(series => series.maintained).map(series => series.newest);
+        const pairs = newest.map((release, at) => ({ release, next: newest[at + 1] ?? '' }));
+        return !isDeepStrictEqual(job.strategy?.matrix['pair'], pairs);
+      })
       .map(({ name }) => name),
 
   'machines for the head of main only': context =>

@@ -21,6 +21,7 @@ export interface Job {
   readonly permissions?: unknown;
   readonly environment?: Yaml;
   readonly concurrency?: unknown;
+  readonly strategy?: { readonly matrix: Yaml };
   readonly outputs?: Yaml;
   /** A workflow that the job calls. */
   readonly uses?: string;

@@ -12,7 +12,7 @@ import { importStarRocks } from '../lab/starrocks-images.ts';
 import { processTable } from '../process-table.ts';
 import { GITHUB_TOKEN, hasTools, ILL_NAMED, type Ran, Repository, tools } from './act.ts';
 
-const version = process.env['LAB_VERSION'] ?? '3.3.18';
+const version = '3.3.18';
 /** Contains characters that base64 and URLs write differently. */
 const PASSWORD = 'marked+password/with=signs';
 const PASSPHRASE = 'marked+phrase/of=the-key';
@@ -419,24 +419,27 @@ hosts: [{ address: 127.0.0.241, ssh: { port: 1 } }]
   });
 
   describe("this repository's own tests", () => {
-    it('are checked and run with both releases of Node', async () => {
-      repository.tool('npm', `echo "npm $*" >>'${repository.folder}/said'`);
+    /** These jobs install packages and start containers, so here they only say what they would do. */
+    const playTools = (): void => {
+      for (const name of ['npm', 'sudo', 'docker'])
+        repository.tool(name, `echo "${name} $*" >>'${repository.folder}/said'`);
+      repository.tool('jq', 'echo haproxy:3.4.8');
+    };
+
+    it('run with the newest Node, and with the oldest on real hosts', async () => {
+      playTools();
       const payload = { ref: 'refs/heads/main', after: repository.head, repository: { is_template: true } };
       const { jobs, log } = await repository.act('push', 'ci.yml', payload);
-      expect(jobs, log).toEqual({ 'test (20)': 'success', 'test (24)': 'success' });
+      expect(jobs, log).toEqual({ test: 'success', lab: 'success' });
       expect(repository.said().sort()).toEqual([
+        expect.stringMatching(/^docker run .*\.ci\/run/),
         'npm ci',
-        'npm ci',
-        'npm run lint',
-        'npm run lint',
-        'npm run test:rest',
-        'npm run test:rest',
-        'npm test',
         'npm test',
       ]);
     });
 
     it('come before a release, which has all files, their checksums and a proof before anybody sees it', async () => {
+      playTools();
       const npm = execFileSync('sh', ['-c', 'command -v npm'], { encoding: 'utf8' }).trim();
       repository.tool(
         'npm',
@@ -445,10 +448,17 @@ hosts: [{ address: 127.0.0.241, ssh: { port: 1 } }]
       repository.git('push', '-q', 'origin', `HEAD:refs/tags/v${VERSION}`);
       const payload = { ref: `refs/tags/v${VERSION}`, after: repository.head, repository: { is_template: true } };
       const { jobs, log } = await repository.act('push', 'release.yml', payload);
-      expect(jobs, log).toEqual({ release: 'success' });
+      expect([jobs['release'], new Set(Object.values(jobs))], log).toEqual(['success', new Set(['success'])]);
+      expect(repository.said()).toEqual(
+        expect.arrayContaining([
+          expect.stringMatching(/^docker run .* --all$/),
+          expect.stringMatching(/ npm run test:real -- --release 4.1.8 --next 4.2.0 --shard 2\/3$/),
+          'docker pull haproxy:3.4.8',
+        ]),
+      );
       const packed = `starrocks-ha-${VERSION}.tgz`;
-      expect(repository.said().slice(-7)).toEqual([
-        ...['npm ci', 'npm run lint', 'npm test', 'npm run test:rest'],
+      expect(repository.said().slice(-6)).toEqual([
+        ...['npm ci', 'npm run lint', 'npm test'],
         ...['SHA256SUMS', packed, 'starrocks-ha.cjs'].map(file => `attest release/${file}`),
       ]);
       expect(api.release).toMatchObject({ tag_name: `v${VERSION}`, name: VERSION, draft: false });

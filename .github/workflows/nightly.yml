@@ -1,0 +1,75 @@
+# Everything that is too long for a pull request: all tests with new seeds, and the stories of the lab on real StarRocks.
+# A release runs this workflow first.
+name: nightly
+on:
+  schedule: [{ cron: '23 1 * * *' }]
+  workflow_dispatch:
+  workflow_call:
+permissions: {}
+jobs:
+  all:
+    # A repository that was made from this template has a cluster to look after, and not this project.
+    if: github.event.repository.is_template
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+          fetch-depth: 0
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: '20'
+          package-manager-cache: false
+      - run: bash .ci/in-debian --all
+
+  starrocks:
+    if: github.event.repository.is_template
+    runs-on: ubuntu-24.04
+    timeout-minutes: 350
+    permissions:
+      contents: read
+    strategy:
+      fail-fast: false
+      matrix:
+        # The newest patch of each series that gets fixes, and that of the series after it.
+        pair:
+          - { release: 3.5.21, next: 4.0.16 }
+          - { release: 4.0.16, next: 4.1.8 }
+          - { release: 4.1.8, next: 4.2.0 }
+          - { release: 4.2.0, next: '' }
+        shard: [1/3, 2/3, 3/3]
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+          fetch-depth: 0
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: '20'
+          package-manager-cache: false
+      - name: Make room for four images of several gigabytes
+        run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet /usr/local/.ghcup
+      - run: sudo apt-get update && sudo apt-get install -y busybox haproxy keepalived nftables openssh-server
+      - run: npm ci
+      - run: sudo env "PATH=$PATH" npm run test:real -- --release "$RELEASE" --next "$NEXT" --shard "$SHARD"
+        env:
+          RELEASE: ${{ matrix.pair.release }}
+          NEXT: ${{ matrix.pair.next }}
+          SHARD: ${{ matrix.shard }}
+
+  images:
+    if: github.event.repository.is_template
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - name: Pull each default image of monitoring and proxies
+        shell: bash
+        run: jq -r '.properties.images.properties[].default // empty' compiler/schema/keys.json | xargs -n 1 docker pull
