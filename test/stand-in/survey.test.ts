@@ -8,7 +8,7 @@ let fe: Machine;
 const TABLES =
   "SELECT TABLE_SCHEMA, TABLE_NAME, get_json_string(PROPERTIES, '$.replication_num') AS REPLICAS FROM information_schema.tables_config WHERE get_json_string(PROPERTIES, '$.replication_num') IN ('1', '2') AND TABLE_SCHEMA <> '_statistics_' LIMIT 10";
 const SETTINGS =
-  'SELECT BE_ID, NAME, VALUE, `DEFAULT` FROM information_schema.be_configs WHERE VALUE <> `DEFAULT` LIMIT 10';
+  'SELECT BE_ID, NAME, VALUE, `DEFAULT` FROM information_schema.be_configs WHERE VALUE <> `DEFAULT` LIMIT 100';
 
 beforeAll(async () => {
   site = await openSite(106, '4.1.0', { STANDIN_TABLES: 'shop.orders=3 shop.notes=1 shop.tags=2' });
@@ -46,7 +46,9 @@ it('names no table on which the user has no right, but SHOW PROC tells of each',
 
 it('tells the settings of a BE that differ from the defaults, and its disks', async () => {
   const id = (await fe.backend(fe))?.['BackendId'] ?? '';
-  expect(await fe.sql(SETTINGS)).toEqual([
+  const settings = await fe.sql(SETTINGS);
+  expect(settings).toContainEqual({ BE_ID: id, NAME: 'datacache_skip_read_factor', VALUE: '1', DEFAULT: '1.0' });
+  expect(settings.slice(0, 2)).toEqual([
     { BE_ID: id, NAME: 'mem_limit', VALUE: '4G', DEFAULT: '90%' },
     { BE_ID: id, NAME: 'priority_networks', VALUE: `${fe.address}/32`, DEFAULT: '' },
   ]);

@@ -1,6 +1,7 @@
 import { confKind } from '#compiler/releases/conf-names.ts';
 import { beFractions, liveDefault, mutableSettings } from '#compiler/releases/live-settings.ts';
 import { isAtLeast } from '../process/release.ts';
+import differing from '../transcripts/4.1/be-configs-that-differ.txt';
 import type { Setting } from './heartbeat-message.ts';
 
 type Type = 'number' | 'text';
@@ -65,11 +66,23 @@ const defaults: Readonly<Record<string, string>> = {
   sys_log_roll_num: '10',
 };
 
-export const changedSettings = (conf: ReadonlyMap<string, string>): Setting[] =>
-  Object.entries(defaults).flatMap(([name, byDefault]) => {
+/** Rows of a real BE. It prints these values in another way than their defaults, though nobody has changed them. */
+const alwaysDifferent: readonly Setting[] = differing
+  .trim()
+  .split('\n')
+  .slice(1)
+  .map(line => line.split('\t'))
+  .flatMap(([, name = '', value = '', byDefault = '']) =>
+    name in defaults ? [] : [{ name, value, default: byDefault }],
+  );
+
+export const changedSettings = (conf: ReadonlyMap<string, string>): Setting[] => [
+  ...Object.entries(defaults).flatMap(([name, byDefault]) => {
     const value = conf.get(name) ?? byDefault;
     return value === byDefault ? [] : [{ name, value, default: byDefault }];
-  });
+  }),
+  ...alwaysDifferent,
+];
 
 /** What a running BE takes live: the lines of its conf file, then what UPDATE information_schema.be_configs has changed. */
 export class LiveConfig {

@@ -16,9 +16,10 @@ async function ask(fe: FrontendProcess, id: string, question: ConfigQuestion): P
 }
 
 /** Rows of information_schema.be_configs. */
-export async function beValueRows(fe: FrontendProcess, id: string, names: readonly string[]): Promise<Table> {
-  const answer = await ask(fe, id, { names, set: {} });
-  return { columns: ['NAME', 'VALUE'], rows: Object.entries(answer?.values ?? {}) };
+export async function beValueRows(fe: FrontendProcess, id: string | null, names: readonly string[]): Promise<Table> {
+  const ids = id === null ? (fe.replication.state?.backends ?? []).map(be => String(be.id)) : [id];
+  const answers = await Promise.all(ids.map(one => ask(fe, one, { names, set: {} })));
+  return { columns: ['NAME', 'VALUE'], rows: answers.flatMap(answer => Object.entries(answer?.values ?? {})) };
 }
 
 /** An UPDATE of information_schema.be_configs. */

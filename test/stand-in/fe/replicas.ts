@@ -89,6 +89,11 @@ const databasesOf = (state: ClusterState): readonly string[] => [
 ];
 const FIRST_DATABASE = 10_001;
 const FIRST_TABLE = 11_001;
+/** Id, name and number of tables. None of these tables has tablets. */
+const BUILT_IN = [
+  ['1', 'information_schema', '58'],
+  ['100', 'sys', '6'],
+] as const;
 
 /** Rows of SHOW PROC '/dbs' and below; null for a path that it does not know. */
 export function databaseFolder(state: ClusterState, path: string): Table | null {
@@ -96,7 +101,7 @@ export function databaseFolder(state: ClusterState, path: string): Table | null 
   const tables = definedTables(state);
   const [, databaseId, tableId, end] = /^dbs(?:\/(\d+)(?:\/(\d+)(\/partitions))?)?$/.exec(path) ?? [];
   if (path === 'dbs') return databaseRows(names, tables);
-  const database = names[Number(databaseId) - FIRST_DATABASE];
+  const database = names[Number(databaseId) - FIRST_DATABASE] ?? BUILT_IN.find(([id]) => id === databaseId)?.[1];
   if (database === undefined) return null;
   if (end === undefined) return tableRows(tables, database);
   const table = tables[Number(tableId) - FIRST_TABLE];
@@ -108,7 +113,8 @@ export function statisticRows(state: ClusterState): Table {
   const columns =
     'DbId DbName TableNum PartitionNum IndexNum TabletNum ReplicaNum UnhealthyTabletNum InconsistentTabletNum CloningTabletNum ErrorStateTabletNum';
   const main = countTablets(state);
-  const own = databasesOf(state).map((name, at) => {
+  const own = databasesOf(state).flatMap((name, at) => {
+    if (main.tablets === 0 && state.databases?.[name] === undefined) return [];
     const tables = definedTables(state).filter(({ database }) => database === name).length;
     // A table of a client has one tablet.
     const written = Object.values(state.databases?.[name] ?? {});
@@ -116,10 +122,10 @@ export function statisticRows(state: ClusterState): Table {
     const isMainDatabase = name === (hasShop ? MAIN.database : STATISTICS);
     const more = isMainDatabase ? [main.tablets, main.replicas, main.unhealthy] : [];
     const all = counts.map((count, column) => count + (more[column] ?? 0));
-    return [FIRST_DATABASE + at, name, tables, tables, tables, ...all, 0, 0, 0];
+    return [[FIRST_DATABASE + at, name, tables, tables, tables, ...all, 0, 0, 0]];
   });
   const none = Array.from({ length: 9 }, () => 0);
-  const rows = [...own, [1, 'information_schema', ...none], [100, 'sys', ...none]];
+  const rows = [...own, ...BUILT_IN.map(([id, name]) => [id, name, ...none])];
   const sum = none.map((_, column) => rows.reduce((total, row) => total + Number(row[column + 2]), 0));
   return { columns: columns.split(' '), rows: [...rows, ['Total', rows.length, ...sum]].map(row => row.map(String)) };
 }
@@ -127,17 +133,22 @@ export function statisticRows(state: ClusterState): Table {
 /** DbsProcDir.java */
 const databaseRows = (names: readonly string[], tables: readonly Defined[]): Table => ({
   columns: ['DbId', 'DbName', 'TableNum', 'Quota', 'LastConsistencyCheckTime', 'ReplicaQuota'],
-  rows: names.map((name, at) => [
-    ...[String(FIRST_DATABASE + at), name, String(tables.filter(({ database }) => database === name).length)],
-    ...['8388608.000 TB', 'NULL', '9223372036854775807'],
-  ]),
+  rows: [
+    ...names.map((name, at) => [FIRST_DATABASE + at, name, tables.filter(({ database }) => database === name).length]),
+    ...BUILT_IN,
+  ].map(row => [...row.map(String), '8388608.000 TB', 'NULL', '9223372036854775807']),
 });
 
 /** TablesProcDir.java */
 const tableRows = (tables: readonly Defined[], name: string): Table => ({
-  columns: ['TableId', 'TableName', 'IndexNum', 'PartitionColumnName', 'PartitionNum', 'State', 'Type'],
-  rows: tables.flatMap(({ database, table, type }, at) =>
-    database === name ? [[String(FIRST_TABLE + at), table, '1', '', '1', 'NORMAL', type]] : [],
+  columns: [
+    ...'TableId TableName IndexNum PartitionColumnName PartitionNum State Type LastConsistencyCheckTime'.split(' '),
+    ...'ReplicaCount PartitionType StoragePath'.split(' '),
+  ],
+  rows: tables.flatMap(({ database, table, type, replicas }, at) =>
+    database === name
+      ? [[FIRST_TABLE + at, table, 1, '', 1, 'NORMAL', type, 'NULL', replicas, 'UNPARTITIONED', 'NULL'].map(String)]
+      : [],
   ),
 });
 

@@ -3,7 +3,7 @@ import type { FrontendProcess } from './frontend-process.ts';
 
 /**
  * A machine without power closes no connection, and a real FE waits for it in several places
- * (transcripts/4.1/be/machine-off.txt).
+ * (transcripts/4.1/machine-off.txt).
  */
 const SHOW_HA_MS = scaled(20_000);
 const CLOSE_MS = scaled(40_000);

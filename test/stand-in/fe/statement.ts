@@ -33,7 +33,8 @@ export type Statement =
     }
   | { readonly kind: 'setReplicas'; readonly database: string; readonly table: string; readonly replicas: number }
   | { readonly kind: 'showConfig'; readonly pattern: string }
-  | { readonly kind: 'beValues'; readonly id: string; readonly names: readonly string[] }
+  /** `id`: null for all BEs. */
+  | { readonly kind: 'beValues'; readonly id: string | null; readonly names: readonly string[] }
   | { readonly kind: 'setBeValue'; readonly id: string; readonly name: string; readonly value: string }
   | { readonly kind: 'setConfig'; readonly key: string; readonly value: string }
   | { readonly kind: 'persistConfig' | 'decommissionDisk' | 'addColumn' }
@@ -140,7 +141,7 @@ const grammar: readonly (readonly [pattern: string, make: (groups: Groups) => St
   ],
   [`SHOW PROC ${str}`, ([path = '']) => ({ kind: 'showProc', path })],
   [
-    `ADMIN SHOW REPLICA STATUS FROM \`([^\`]+)\`\\.\`([^\`]+)\`(?: WHERE STATUS != ${str})?`,
+    `ADMIN SHOW REPLICA STATUS FROM \`([^\`]+)\`\\.\`([^\`]+)\`(?: PARTITION \\([^)]+\\))?(?: WHERE STATUS != ${str})?`,
     ([database = '', table = '', but = null]) => ({ kind: 'replicaStatus', database, table, but }),
   ],
   [
@@ -248,6 +249,10 @@ const grammar: readonly (readonly [pattern: string, make: (groups: Groups) => St
     ([id = '', names = '']) => ({ kind: 'beValues', id, names: strings(names) }),
   ],
   [
+    `SELECT NAME, VALUE FROM information_schema\\.be_configs WHERE NAME IN \\(${list}\\)`,
+    ([names = '']) => ({ kind: 'beValues', id: null, names: strings(names) }),
+  ],
+  [
     `UPDATE information_schema\\.be_configs SET VALUE = ${str} WHERE NAME = ${str} AND BE_ID = (\\d+)`,
     ([value = '', name = '', id = '']) => ({ kind: 'setBeValue', id, name, value }),
   ],
@@ -271,9 +276,10 @@ const grammar: readonly (readonly [pattern: string, make: (groups: Groups) => St
       ...{ kind: /^rename$/i.test(how) ? 'renameTable' : 'swapTables', database, table, other },
     }),
   ],
+  ['ALTER TABLE \\S+ SET \\("dynamic_partition\\.enable" = "\\w+"\\)', () => ({ kind: 'nothing' })],
   [`SHOW DATABASES LIKE ${str}`, ([name = '']) => ({ kind: 'databaseNames', name })],
   [
-    'CREATE TABLE IF NOT EXISTS (\\w+)\\.(\\w+) \\(.* PROPERTIES \\( ?"replication_num" ?= ?"(\\d+)" ?\\)',
+    'CREATE TABLE IF NOT EXISTS (\\w+)\\.(\\w+) \\(.* PROPERTIES \\( ?"replication_num" ?= ?"(\\d+)".*\\)',
     ([database = '', table = '', replicas = '']) => ({
       kind: 'createTable',
       database,

@@ -24,15 +24,16 @@ export function alterTables(state: ClusterState, statement: TableStatement): Clu
     if (tables !== undefined && !statement.if_not_exists)
       throw new SqlError(`Can't create database '${database}'; database exists`, 1007);
     if (tables === undefined) needsVolume(state);
-    return { ...state, databases: { ...others, [database]: tables ?? {} } };
+    return { ...state, databases: { ...state.databases, [database]: tables ?? {} } };
   }
   if (tables === undefined)
     throw new SqlError(`Getting analyzing error. Detail message: Unknown database '${database}'.`);
   const { [statement.table]: table, ...rest } = tables;
-  if (statement.kind === 'dropTable') return { ...state, databases: { ...others, [database]: rest } };
+  if (statement.kind === 'dropTable') return { ...state, databases: { ...state.databases, [database]: rest } };
   const having = (changed: WrittenTable) => ({
     ...state,
-    databases: { ...others, [database]: { ...rest, [statement.table]: changed } },
+    // Each keeps its place, and with it its id.
+    databases: { ...state.databases, [database]: { ...tables, [statement.table]: changed } },
   });
   switch (statement.kind) {
     case 'renameTable':
