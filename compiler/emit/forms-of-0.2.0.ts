@@ -37,6 +37,19 @@ const WHOLE_TEXTS: Readonly<Record<string, string>> = {
     'ca543f6f6aa48877a5fcb4e8379e413ad7af46c622c16f9d8a2cb846c716410b',
 };
 
+/**
+ * The same for texts of 0.3.0. A restart of these tools ends connections of clients, so their corrections since then wait for
+ * the next one.
+ */
+const PROXY_TEXTS: Readonly<Record<string, string>> = {
+  // haproxy.sh
+  '9e1d240c269341f1e33f548d531b88f87712ae9554a007a9b67360cd046305f4':
+    '9faf6a7c5af3e1a7e1d55bc15e08160e260829bf577e12d839e258666f94d8b4',
+  // keepalived.sh
+  '6af38a4b304f608351672018b71633dde51e73b1059663a83bb910bae95ab1c0':
+    'c1e546fcfa75e77281fa5288e8f6ecd1b4b641963b3799654919dbd21165ea43',
+};
+
 const COMPILED = '# Compiled from cluster.yaml: change that file and run `npm run compile`.';
 const CONF = [COMPILED, '# ${NAME} is filled by StarRocks from the env file of this host.', ''];
 
@@ -97,7 +110,7 @@ export function inForm(path: string, text: string): string {
 /** Returns the part of a file's digest in the digests of the services that mount it. */
 export function fileDigest(path: string, text: string): string {
   const code = linesOf(text).join('\n');
-  const same = WAITING[path] ?? WHOLE_TEXTS[sha256(code)];
+  const same = WAITING[path] ?? WHOLE_TEXTS[sha256(code)] ?? PROXY_TEXTS[sha256(code)];
   if (same !== undefined) return same;
   if (path.startsWith('run/')) return sha256(code);
   if (path.startsWith('conf/grafana/datasources/')) return sha256(`${COMPILED}\n${code}\n`);

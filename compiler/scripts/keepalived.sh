@@ -133,11 +133,36 @@ nap() {
   wait $!
 }
 
+# index_of INTERFACE: prints the kernel's number of it, which is another one after it was deleted and made anew
+index_of() { ip -o link show dev "$1" 2>/dev/null | cut -d : -f 1; }
+
+start() {
+  watched=$interface index=$(index_of "$interface")
+  configuration >keepalived.conf
+  echo 1 >haproxy-fails
+  echo INIT >vrrp-state
+  replace "$note" "$address waits"
+  keepalived --vrrp --dont-fork --log-console --no-syslog --use-file /run/keepalived.conf --pid /run/keepalived.pid --vrrp_pid /run/vrrp.pid &
+  daemon=$!
+  watch_haproxy &
+  watcher=$!
+}
+
+stop() {
+  kill "$watcher" "$daemon" 2>/dev/null
+  wait "$watcher" "$daemon" 2>/dev/null
+  release
+}
+
+is_made_anew() {
+  present=$(index_of "$watched")
+  [ -n "$present" ] && [ "$present" != "$index" ]
+}
+
 daemon='' watcher=''
 leave() {
   trap '' TERM
-  [ -z "$watcher" ] || kill "$watcher"
-  [ -z "$daemon" ] || { kill "$daemon" 2>/dev/null; wait "$daemon"; release; }
+  [ -z "$daemon" ] || stop
   exit "$1"
 }
 trap 'leave 0' TERM
@@ -145,26 +170,25 @@ trap 'leave 0' TERM
 [ ! -e "$note" ] || release
 known=$(cat "$settings")
 until look_around; do nap 5; done
-configuration >keepalived.conf
-echo 1 >haproxy-fails
-echo INIT >vrrp-state
-replace "$note" "$address waits"
 watch_keepalived &
-keepalived --vrrp --dont-fork --log-console --no-syslog --use-file /run/keepalived.conf --pid /run/keepalived.pid --vrrp_pid /run/vrrp.pid &
-daemon=$!
-watch_haproxy &
-watcher=$!
+start
 
 # Names may get other addresses, so it looks again now and then.
 seconds=0
 while kill -0 "$daemon" 2>/dev/null; do
   nap 1
   seconds=$((seconds + 1))
-  [ "$seconds" -ge 30 ] || [ "$(cat "$settings")" != "$known" ] || continue
+  [ "$seconds" -ge 30 ] || [ "$(cat "$settings")" != "$known" ] || is_made_anew || continue
   seconds=0 known=$(cat "$settings")
   look_around || continue
-  [ "$(configuration)" != "$(cat keepalived.conf)" ] || continue
-  replace keepalived.conf "$(configuration)"
-  kill -HUP "$daemon"
+  if [ "$(index_of "$interface")" != "$index" ]; then
+    # A restart of the network does that to a bond or a VLAN. keepalived 2.2 never takes the address on the new interface.
+    echo "$interface is a new interface: keepalived starts again."
+    stop
+    start
+  elif [ "$(configuration)" != "$(cat keepalived.conf)" ]; then
+    replace keepalived.conf "$(configuration)"
+    kill -HUP "$daemon"
+  fi
 done
 leave 1
