@@ -84,6 +84,8 @@ backend http
 ${servers(health, ' track mysql/NAME')}
 # No client comes here: see leaders.lua.
 backend leaders
+  # While a follower is silent, healthy FEs need up to a minute for this answer.
+  timeout check 2m
   option httpchk
   http-check connect linger
   http-check send meth GET uri /api/show_meta_info?action=SHOW_HA

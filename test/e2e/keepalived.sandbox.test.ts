@@ -12,7 +12,7 @@ const canRun = process.getuid?.() === 0 && (hasPrograms || process.env['LAB'] ==
 
 const proxy = { address: '192.0.2.100', port: 3306, http_port: 8080, hosts: ['192.0.2.1', '192.0.2.2'] };
 const files = keepalivedFiles(host('192.0.2.1', { proxy })).map(file => [basename(file.path), file] as const);
-const { root } = scratch(new Map([...files, ['health', { text: 'HAProxy is well' }]]));
+const { root } = scratch(new Map<string, { text: string }>([...files, ['health', { text: 'HAProxy is well' }]]));
 
 const STORY = `
 plug() {

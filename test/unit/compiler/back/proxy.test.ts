@@ -74,6 +74,13 @@ describe('the proxy of clients', () => {
     expect(textOf(proxied(), 'conf/haproxy/leaders.lua')).toContain('server:set_drain()');
   });
 
+  it('waits for an FE that names its leader only after 54 s, as real ones do while a follower is silent', () => {
+    const [, minutes] =
+      /^backend leaders\n(?: .*\n)* {2}timeout check (\d+)m\n/m.exec(textOf(proxied(), 'conf/haproxy/haproxy.cfg')) ??
+      [];
+    expect(Number(minutes) * 60).toBeGreaterThan(54);
+  });
+
   it('asks for no more open files than `ulimits` allows', () => {
     const filesWith = (nofile: number) => {
       const limited = withHost(proxied(), AT, ({ ulimits }) => ({ ulimits: { ...ulimits, nofile } }));
@@ -106,6 +113,13 @@ describe('the address that moves', () => {
       cap_drop: ['ALL'],
       cap_add: ['DAC_OVERRIDE', 'NET_ADMIN', 'NET_RAW'],
     });
+  });
+
+  it('keeps the digests that 0.3.0 gave to HAProxy and keepalived, so that an update ends no connection', () => {
+    expect(emit(moving).clusterJson.hosts[0]?.tools?.map(({ digest }) => digest)).toEqual([
+      'acd5b6a90d5d2beb0eda63d25cbc816c6270cb62524e4afc2682b43b98a10ffd',
+      '604c91f5873e0eb1f0e54f86154d12659faf94e5fa8e932d8d3a6b5272d77522',
+    ]);
   });
 
   it('restarts keepalived for another address, and not for another peer or port', () => {
