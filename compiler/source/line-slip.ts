@@ -1,5 +1,6 @@
 import { parseDocument } from 'yaml';
 import type { Finding } from '../diagnostics/finding.ts';
+import { holdsSecret } from '../rules/secret-conf.ts';
 
 /** A line of block YAML. Several things can begin on it: in `  - address: 192.168.1.10`, an entry and a mapping. */
 interface Line {
@@ -182,8 +183,14 @@ const isKey = /^("[^"]*"|'[^']*'|[^\s:]+):(\s|$)/;
 /** True if a mapping or a list begins below this line. */
 const opens = ({ content }: Line): boolean => content.endsWith(':');
 
-/** Hides a password, because messages end up in logs. */
-const shown = (content: string): string => content.replace(/(password\W*)(?!(?:true|false)$)\S.*/i, '$1…');
+/** Hides a secret, because messages end up in logs. The colon after its name may be missing. */
+function shown(content: string): string {
+  for (const { 0: key, 1: name = '', index } of content.matchAll(/([\w.-]*\w)["':=\s]+/g)) {
+    const value = content.slice(index + key.length);
+    if (!/^(true|false)?$/.test(value) && holdsSecret(name, value)) return `${content.slice(0, index + key.length)}…`;
+  }
+  return content;
+}
 
 /** Returns the columns in which the next line may begin, because a mapping or list above is still open there. */
 function openColumns(above: readonly Line[]): number[] {

@@ -106,3 +106,12 @@ hosts: [10.0.0.11]
   expect(codes(file('https://sr:hunter2@s3.example'))).toEqual(['E_CONF_SECRET']);
   expect(codes(file('https://sr@s3.example'))).toEqual([]);
 });
+
+test.each(['jwt_jwks_url: https://sr:hunter2@sso.example', 'aws_s3_secret_key: hunter2'])(
+  'a message about broken YAML does not quote %s',
+  line => {
+    const text = `defaults:\n  fe_conf:\n    ${line}\n    - qe_max_connection: 1\n`;
+    const [first] = compile({ file: 'cluster.yaml', text, previous: null }).diagnostics;
+    expect(first?.message).toContain(`\`${line.split(' ')[0]} …\` above it`);
+  },
+);
