@@ -124,9 +124,9 @@ or
   unless on (cluster) ${draining}`,
       for: '30m',
       summary:
-        'StarRocks has been repairing tablets of {{ $labels.cluster }} for 30 minutes, and {{ $value }} still lack a healthy replica.',
+        'StarRocks has been repairing tablets of {{ $labels.cluster }} for 30 minutes, and {{ $value }} repairs are still queued or running.',
       next: "Run `npm run status` to see whether a BE is missing. `SHOW PROC '/statistic'` names the databases with unhealthy tablets.",
-      note: 'Releases before 3.5.6 do not have these metrics, and the rule never fires there.\nA drain moves tablets by the same means, so the rule is silent during one.',
+      note: 'Releases before 3.5.6 do not have these metrics, and the rule never fires there.\nA drain moves tablets by the same means, so the rule is silent during one.\nStarRocks queues no repair that no BE can take, as with one of three BEs down: StarRocksBeDown fires then.',
     },
     {
       name: 'StarRocksLoadsFail',
@@ -137,8 +137,9 @@ sum by (cluster) (increase(${of('starrocks_fe_txn_failed')}[15m]))
   > 0.1 * sum by (cluster) (increase(${of('starrocks_fe_txn_begin')}[15m]))`,
       for: '5m',
       summary:
-        '{{ $value | printf "%.0f" }} loads into {{ $labels.cluster }} failed in 15 minutes, more than a tenth of all.',
-      next: 'Run `SELECT * FROM information_schema.loads ORDER BY CREATE_TIME DESC LIMIT 20`: ERROR_MSG has the reason of each.',
+        '{{ $value | printf "%.0f" }} transactions of {{ $labels.cluster }} failed in 15 minutes, more than a tenth of all: loads, or the writes of StarRocks into its own statistics.',
+      next: "Run `SHOW PROC '/transactions'` for the databases, then `SHOW PROC '/transactions/DbId/finished'`: Reason says why each was aborted. Those in `_statistics_` are StarRocks' own, and may fail while a BE is down.",
+      note: 'The metric does not tell databases apart, and information_schema.loads has no failed row for such a write.',
     },
     {
       name: 'StarRocksRoutineLoadPaused',

@@ -4,6 +4,9 @@ import { dashboardUids } from './dashboard-uids.ts';
 import { lines } from './panels.ts';
 import { series } from './promql.ts';
 
+/** An IPv6 address has brackets in that label. */
+const OF_CHOSEN_HOSTS = String.raw`backend=~"\\[?($host)\\]?:.+"`;
+
 /** Returns monitoring/nodes.json, the dashboard that shows what each FE and BE is busy with. */
 export function nodes({ name }: Cluster): string {
   // Grafana fills in the chosen hosts as a regular expression.
@@ -115,7 +118,7 @@ export function nodes({ name }: Cluster): string {
             queries: [
               {
                 // Without a leader, all FEs say 0.
-                expr: `max by (cluster, backend) (${series('starrocks_fe_tablet_num', { cluster: name }, ['backend=~"($host):.+"'])}) and on (cluster) ${series('node_info', { cluster: name, type: 'is_master' })}`,
+                expr: `max by (cluster, backend) (${series('starrocks_fe_tablet_num', { cluster: name }, [OF_CHOSEN_HOSTS])}) and on (cluster) ${series('node_info', { cluster: name, type: 'is_master' })}`,
                 legend: '{{backend}}',
               },
             ],

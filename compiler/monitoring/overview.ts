@@ -17,7 +17,10 @@ export function overview({ name, backup }: Cluster): string {
   const firing = (labels: Readonly<Record<string, string>> = {}): string =>
     of('ALERTS', { alertstate: 'firing', ...labels });
   // An alert about a BE that leaves has no host, and one about disks fires for each of them.
-  const wrong = `count by (cluster, severity, alertname, host, service) (label_replace(${firing()}, "host", "$1", "backend", "(.+):.+"))`;
+  // An IPv6 address has brackets in the label `backend`.
+  const hostOfBackend = String.raw`\\[?([^\\]]+)\\]?:[0-9]+`;
+  const repairs = `sum by (cluster) (${of('starrocks_fe_scheduled_pending_tablet_num', { type: 'REPAIR' })} + ${of('starrocks_fe_scheduled_running_tablet_num', { type: 'REPAIR' })})`;
+  const wrong = `count by (cluster, severity, alertname, host, service) (label_replace(${firing()}, "host", "$1", "backend", "${hostOfBackend}"))`;
   // After a rollout over a large cluster, all names would lie on one another.
   const wereDown = `bottomk(10, avg_over_time(${of('up')}[$__range] @ end()) < 1)`;
   const diskUsed = `max by (host, service) (1 - ${of('starrocks_be_disks_avail_capacity')} / ${of('starrocks_be_disks_total_capacity')})`;
@@ -75,10 +78,11 @@ export function overview({ name, backup }: Cluster): string {
           }),
           stat({
             title: 'Tablet repairs',
-            description: 'Tablets that lack a healthy replica. Only a leader reports them, from release 3.5.6 on.',
+            description:
+              "Repairs that the leader has queued or runs, from release 3.5.6 on. It queues none that no BE can take: SHOW PROC '/statistic' counts all unhealthy tablets.",
             query: {
-              // All other FEs say 0.
-              expr: `sum by (cluster) (${of('starrocks_fe_scheduled_pending_tablet_num', { type: 'REPAIR' })} + ${of('starrocks_fe_scheduled_running_tablet_num', { type: 'REPAIR' })}) and on (cluster) ${leader}`,
+              // All other FEs say 0. So may the leader while a BE is down, and that must not look healthy.
+              expr: `(${repairs} > 0 or ${repairs} unless on (cluster) ${of('up', { role: 'be' })} == 0) and on (cluster) ${leader}`,
             },
             steps: { yellow: 1 },
             none: { text: 'not reported', color: 'gray' },

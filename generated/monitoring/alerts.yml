@@ -97,6 +97,7 @@ groups:
 
       # Releases before 3.5.6 do not have these metrics, and the rule never fires there.
       # A drain moves tablets by the same means, so the rule is silent during one.
+      # StarRocks queues no repair that no BE can take, as with one of three BEs down: StarRocksBeDown fires then.
       - alert: StarRocksUnhealthyTablets
         expr: |-
           sum by (cluster) (
@@ -107,9 +108,10 @@ groups:
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: "StarRocks has been repairing tablets of {{ $labels.cluster }} for 30 minutes, and {{ $value }} still lack a healthy replica."
+          summary: "StarRocks has been repairing tablets of {{ $labels.cluster }} for 30 minutes, and {{ $value }} repairs are still queued or running."
           description: "Run `npm run status` to see whether a BE is missing. `SHOW PROC '/statistic'` names the databases with unhealthy tablets."
 
+      # The metric does not tell databases apart, and information_schema.loads has no failed row for such a write.
       - alert: StarRocksLoadsFail
         expr: |-
           sum by (cluster) (increase(starrocks_fe_txn_failed{cluster="analytics"}[15m])) > 5
@@ -119,8 +121,8 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value | printf \"%.0f\" }} loads into {{ $labels.cluster }} failed in 15 minutes, more than a tenth of all."
-          description: "Run `SELECT * FROM information_schema.loads ORDER BY CREATE_TIME DESC LIMIT 20`: ERROR_MSG has the reason of each."
+          summary: "{{ $value | printf \"%.0f\" }} transactions of {{ $labels.cluster }} failed in 15 minutes, more than a tenth of all: loads, or the writes of StarRocks into its own statistics."
+          description: "Run `SHOW PROC '/transactions'` for the databases, then `SHOW PROC '/transactions/DbId/finished'`: Reason says why each was aborted. Those in `_statistics_` are StarRocks' own, and may fail while a BE is down."
 
       - alert: StarRocksRoutineLoadPaused
         expr: |-

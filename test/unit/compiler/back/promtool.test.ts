@@ -203,6 +203,8 @@ interface Shown {
   readonly input: Input;
   /** Values by labels. */
   readonly finds: Readonly<Record<string, number>>;
+  /** The choice in the dashboard of the nodes. */
+  readonly host?: string;
 }
 
 const inCluster = 'cluster="analytics"';
@@ -216,6 +218,10 @@ const freeEighths = (host: string, index: number): Input =>
   but(['avail_capacity'], `${(index + 1) * 2 ** 37}x${index === 0 ? '100 _x20' : MINUTES}`, ofBe(host));
 
 const wholeCluster = `{${inCluster}}`;
+
+const IPV6 = 'fd9e::3';
+const withIpv6 = (input: Input): Input =>
+  Object.fromEntries(Object.entries(input).map(([name, values]) => [name.replace(`${third}:`, `[${IPV6}]:`), values]));
 
 const shown: readonly Shown[] = [
   { panel: 'Is it well?', when: 'all is well', input: healthy, finds: { [wholeCluster]: 0 } },
@@ -235,6 +241,38 @@ const shown: readonly Shown[] = [
   { panel: 'Leader', when: 'no FE leads', input: leaderless, finds: { '{host="none seen"}': 0 } },
   { panel: 'Tablet repairs', when: 'all is well', input: healthy, finds: { [wholeCluster]: 0 } },
   { panel: 'Tablet repairs', when: 'no FE leads, and all say 0', input: leaderless, finds: {} },
+  {
+    panel: 'Tablet repairs',
+    when: 'a BE is down, and no other one can take its tablets',
+    input: but(['up{', second, 'role="be"'], '0x120'),
+    finds: {},
+  },
+  {
+    panel: 'Tablet repairs',
+    when: 'a BE is down, and others take its tablets',
+    input: but(['up{', second, 'role="be"'], '0x120', but(['scheduled_pending', first], '12x120')),
+    finds: { [wholeCluster]: 12 },
+  },
+  {
+    panel: 'BE: tablets',
+    when: 'a host with an IPv6 address is chosen',
+    input: withIpv6(healthy),
+    host: IPV6,
+    finds: { [`{${inCluster}, backend="[${IPV6}]:9050"}`]: 50 },
+  },
+  {
+    panel: 'BE: tablets',
+    when: 'a host with an IPv4 address is chosen',
+    input: healthy,
+    host: third,
+    finds: { [`{${inCluster}, backend="${third}:9050"}`]: 50 },
+  },
+  {
+    panel: 'What is wrong',
+    when: 'the alert names a BE with an IPv6 address',
+    input: withIpv6(leaving),
+    finds: { [`{${inCluster}, severity="warning", alertname="StarRocksDrainStuck", host="${IPV6}"}`]: 1 },
+  },
   {
     panel: 'What is wrong',
     when: 'the alert names a BE and no host',
@@ -270,15 +308,17 @@ const shown: readonly Shown[] = [
   },
 ];
 
-function testOfPanel({ panel, input, finds }: Shown): object {
-  const { panels } = JSON.parse(monitoring(cluster()).get(MONITORING.overview) ?? '');
+function testOfPanel({ panel, input, finds, host }: Shown): object {
+  const { panels } = JSON.parse(
+    monitoring(cluster()).get(host === undefined ? MONITORING.overview : MONITORING.nodes) ?? '',
+  );
   const { targets } = panels.find(({ title }: { readonly title: string }) => title === panel);
   return {
     interval: '1m',
     input_series: Object.entries(input).map(([series, values]) => ({ series, values })),
     promql_expr_test: [
       {
-        expr: targets[0].expr.replaceAll('$__range', '1h'),
+        expr: targets[0].expr.replaceAll('$__range', '1h').replaceAll('$host', host ?? ''),
         eval_time: `${MINUTES}m`,
         exp_samples: Object.entries(finds).map(([found, value]) => ({ labels: found, value })),
       },
