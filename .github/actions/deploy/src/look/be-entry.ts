@@ -56,7 +56,9 @@ function found(row: BackendRow, { cluster, seen }: EntrySource): Found {
   const node = seen?.nodes.find(one => one.kind === 'be' && heartbeatPort(one) === row.heartbeat_port);
   const conf = confOf(node);
   const lines = conf === null ? null : Object.fromEntries(conf);
-  return { row, node, lines, settings: cluster.be_settings.known ? (cluster.be_settings.value[row.id] ?? {}) : lines };
+  // Only a BE that runs tells its settings.
+  const told = cluster.be_settings.known && row.alive ? (cluster.be_settings.value[row.id] ?? {}) : null;
+  return { row, node, lines, settings: told ?? lines };
 }
 
 const heartbeatPort = (node: RunningNode): number =>
@@ -83,9 +85,17 @@ function instance(one: Found, source: EntrySource): Instance {
   };
 }
 
+/** Reads `storage_root_path`: `/data1,medium:ssd;/data2.SSD`. The medium is the extension, unless it is named. */
+const writtenFolders = ({ lines, settings }: Found): { readonly path: string; readonly isSsd: boolean }[] =>
+  ((lines ?? settings)?.['storage_root_path'] ?? '').split(';').map(part => {
+    const path = part.split(',')[0]?.trim().replace(/\/+$/, '') ?? '';
+    const [, medium = ''] = /,\s*medium\s*:\s*(\w+)/i.exec(part) ?? /\.(\w+)$/.exec(path) ?? [];
+    return { path, isSsd: medium.toUpperCase() === 'SSD' };
+  });
+
 /** A deploy knows folders by their position, so they keep the one that they have in the conf file. */
-function inOrder(disks: readonly StorageDisk[], { lines }: Found): StorageDisk[] {
-  const written = (lines?.['storage_root_path'] ?? '').split(';').map(part => part.split(',')[0]?.trim());
+function inOrder(disks: readonly StorageDisk[], one: Found): StorageDisk[] {
+  const written = writtenFolders(one).map(({ path }) => path);
   const position = ({ path }: StorageDisk): number => (written.includes(path) ? written.indexOf(path) : written.length);
   return disks.toSorted((a, b) => position(a) - position(b) || (a.path < b.path ? -1 : 1));
 }
@@ -113,11 +123,8 @@ function portsOf({ row, settings }: Found, note: EntrySource['note']): BePorts {
   return Object.fromEntries(other.map(name => [name, ports[name]]));
 }
 
-function storage(
-  { path, medium }: { readonly path: string; readonly medium: string },
-  { row, node }: Found,
-  note: EntrySource['note'],
-): StorageFolder[] {
+function storage({ path, medium }: StorageDisk, one: Found, note: EntrySource['note']): StorageFolder[] {
+  const { row, node } = one;
   if (node === undefined) {
     note(
       `the BE on ${row.host} stores in ${path}: write the folder of the machine as be.storage, if it has another name there`,
@@ -125,7 +132,12 @@ function storage(
     return [];
   }
   const there = onMachine(path, node.container);
-  if (there === null)
+  if (there === null) {
     note(`the folder ${path} of the BE on ${row.host} lies inside its container, and is lost with it`);
-  return there === null ? [] : [{ path: there, ...(medium === 'SSD' ? { medium } : {}) }];
+    return [];
+  }
+  const isSsd = medium === null ? writtenFolders(one).find(folder => folder.path === path)?.isSsd : medium === 'SSD';
+  if (isSsd === undefined && one.lines === null)
+    note(`the medium of ${there} on ${row.host} is not known: write \`medium: SSD\` if the BE has it so`);
+  return [{ path: there, ...(isSsd === true && { medium: 'SSD' }) }];
 }

@@ -1,4 +1,4 @@
-import { takesFile } from '#compiler/rules/container-files.ts';
+import { confFolder, takesFile } from '#compiler/rules/container-files.ts';
 import { isReadByJvm, isReserved } from '#compiler/rules/environment.ts';
 import { holdsSecret, variableFor } from '#compiler/rules/secret-conf.ts';
 import { isOfOthers, isOldScript } from '#compiler/rules/without-effect.ts';
@@ -94,7 +94,12 @@ function files(kind: 'fe' | 'be', { machine, cluster, seen, note }: EntrySource)
   });
   const settings = [node?.conf ?? '', ...Object.values(node?.container?.env ?? {})].join('\n');
   const used = [...disks, ...(node?.meta == null ? [] : [node.meta.path])];
-  const mounts = Object.entries(node?.container?.mounts ?? {}).filter(
+  const { [confFolder(kind)]: folder, ...further } = node?.container?.mounts ?? {};
+  if (folder !== undefined)
+    note(
+      `of ${folder}, only ${kind}.conf was read: name other files that the ${kind.toUpperCase()} needs under \`${kind}_files\``,
+    );
+  const mounts = Object.entries(further).filter(
     ([target]) =>
       !KNOWN_MOUNT.test(target) &&
       !isOldScript(target, settings) &&
@@ -104,7 +109,7 @@ function files(kind: 'fe' | 'be', { machine, cluster, seen, note }: EntrySource)
   const others = mounts.filter(mount => !taken.includes(mount)).map(([target]) => target);
   if (others.length > 0)
     note(`${named(node?.container)} on ${machine.address} mounts ${others.join(', ')}, which cluster.yaml cannot`);
-  const conf = `/opt/starrocks/${kind}/conf/`;
+  const conf = `${confFolder(kind)}/`;
   const short = (target: string): string => (target.startsWith(conf) ? target.slice(conf.length) : target);
   if (taken.length === 0) return {};
   return { [`${kind}_files`]: Object.fromEntries(taken.map(([target, source]) => [short(target), source])) };

@@ -58,7 +58,8 @@ export interface StorageDisk {
   readonly path: string;
   /** `ONLINE`, or what is wrong with it. */
   readonly state: string;
-  readonly medium: string;
+  /** null until the BE has told this leader. */
+  readonly medium: string | null;
   readonly used_percent: number;
   /** As StarRocks prints it: `56.439 GB`. */
   readonly free: string;

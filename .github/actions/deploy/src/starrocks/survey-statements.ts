@@ -49,10 +49,16 @@ const OF_BE = new Set([
   'enable_datacache_disk_auto_adjust',
 ]);
 
-/** The BE prints `1` where its default is written as `1.0`, and fills in its own folder. */
-const isSame = (value: string, byDefault: string): boolean =>
-  (byDefault !== '' && Number(value) === Number(byDefault)) ||
-  (byDefault.startsWith(HOME) && value.endsWith(byDefault.slice(HOME.length)));
+/** The BE prints `1` where its default is written as `1.0`, prints lists without blanks, and fills in its own folder. */
+function isSame(value: string, written: string): boolean {
+  // StarRocks' common.sh sets that variable.
+  const byDefault = written.replace('${UDF_RUNTIME_DIR}', `${HOME}/lib/udf-runtime`);
+  return (
+    (byDefault !== '' && Number(value) === Number(byDefault)) ||
+    value === byDefault.replaceAll(', ', ',') ||
+    (byDefault.startsWith(HOME) && value.endsWith(byDefault.slice(HOME.length)))
+  );
+}
 
 const HOME = '${STARROCKS_HOME}';
 
@@ -63,7 +69,8 @@ export const storageDisks = (rows: readonly SqlRow[]): StorageDisk[] =>
   rows.map(row => ({
     path: row['RootPath'] ?? '',
     state: row['State'] ?? '',
-    medium: row['StorageMedium'] ?? '',
+    // A new leader shows each disk as an HDD without a hash, until its BE has reported (seen).
+    medium: row['PathHash'] === '0' ? null : (row['StorageMedium'] ?? ''),
     used_percent: Number.parseFloat(row['TotalUsedPct'] ?? ''),
     free: row['AvailCapacity'] ?? '',
     total: row['TotalCapacity'] ?? '',
