@@ -107,3 +107,14 @@ test('the page says which releases run during an upgrade', () => {
   expect(text).toMatch(/^StarRocks 4\.1\.8 and 4\.2\.0 at /);
   expect(text).toMatch(/^10\.0\.0\.11 {2}leader {4}1 {3}4\.2\.0 4\.1\.8 /m);
 });
+
+test('a compute node beside BEs is counted and shown, and does not stand in for them', () => {
+  const compute_nodes = ['10.0.0.11', '10.0.0.12'].map(host => backend(host, { computes: true, tablet_num: 0 }));
+  const text = shown(cluster(3, { compute_nodes }));
+  expect(text).toMatch(/: 3 FEs, 3 BEs, 2 CNs; all run\.\n/);
+  expect(text).toMatch(/^10\.0\.0\.12 +follower +1 \+ 1 CN /m);
+  const dead = compute_nodes.map(row => ({ ...row, alive: false }));
+  expect(shown(cluster(3, { compute_nodes: dead }))).toMatch(/^10\.0\.0\.12 +follower +1 \+ CN down /m);
+  const [first] = assess(cluster(3, { compute_nodes, backends: [backend('10.0.0.11')] })).machines;
+  expect(first?.if_it_fails.why).toBe('outage: no other BEs run');
+});

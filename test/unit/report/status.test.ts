@@ -129,3 +129,8 @@ describe('after `stop`', () => {
     expect(reportOf('plan', desired, emptyWorld(desired)).rows?.changes).toHaveLength(6);
   });
 });
+
+it('a compute node beside a BE counts too', () => {
+  const mixed = cluster([{ cn: 'cn' }, {}, {}]);
+  expect(screen(reportOf('status', mixed, deployed(mixed)), 'never')).toContain('All 3 FEs, 3 BEs and 1 CN run.');
+});

@@ -38,8 +38,9 @@ function lossOfNodes(machine: Machine, seen: Members): Loss[] {
   const { backends, compute_nodes } = seen;
   const here = [...machine.backends, ...machine.compute_nodes].filter(({ alive }) => alive);
   if (here.length === 0) return [];
-  const others = [...backends, ...compute_nodes].filter(({ host, alive }) => alive && host !== machine.address);
-  const name = machine.backends.length > 0 ? 'BEs' : 'CNs';
+  // A compute node cannot stand in for a BE, which holds the data.
+  const [name, alike] = machine.backends.length > 0 ? ['BEs', backends] : ['CNs', [...backends, ...compute_nodes]];
+  const others = alike.filter(({ host, alive }) => alive && host !== machine.address);
   if (others.length === 0) return [{ severity: 'outage', why: `outage: no other ${name} run` }];
   return machine.backends.some(({ tablet_num }) => tablet_num > 0)
     ? [...lossOfThinTables(seen), ...lossOfUnhealthyTablets(machine, seen)]

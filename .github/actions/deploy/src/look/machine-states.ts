@@ -18,10 +18,12 @@ export const machineStates = (seen: Members): MachineState[] =>
       .filter(({ alive }) => alive)
       .map(({ raw }) => Number.parseFloat(raw['MaxDiskUsedPct'] ?? ''))
       .filter(Number.isFinite);
+    const [bes, cns] = [counted('BE', backends, seen), counted('CN', compute_nodes, seen)];
     return {
       address,
       fe: frontend === null ? null : frontendState(frontend, seen),
-      nodes: counted('BE', backends, seen) ?? counted('CN', compute_nodes, seen),
+      nodes: bes ?? cns,
+      ...(bes !== null && cns !== null && { compute_nodes: cns }),
       releases: [...releasesOf({ frontends: frontend === null ? [] : [frontend], backends, compute_nodes }).keys()],
       disk_percent: used.length === 0 ? null : Math.max(...used),
       if_it_fails: lossOf(machine, seen),

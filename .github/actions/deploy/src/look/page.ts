@@ -1,6 +1,6 @@
 import { plural } from '#compiler/diagnostics/counted.ts';
 import { type Colour, type Style, styled } from '../report/colour.ts';
-import { machineTable } from '../report/machine-table.ts';
+import { machineTable, nodeCounts } from '../report/machine-table.ts';
 import { marked, wrapped } from '../report/wrapped.ts';
 import type { Assessment } from './assessment.ts';
 
@@ -29,7 +29,7 @@ export function page(assessment: Assessment, colour: Colour): string {
 
 function headline({ asked, releases, machines, findings }: Assessment): string {
   const count = (kind: 'BE' | 'CN') =>
-    machines.reduce((sum, { nodes }) => sum + (nodes?.kind === kind ? nodes.count : 0), 0);
+    machines.flatMap(nodeCounts).reduce((sum, nodes) => sum + (nodes.kind === kind ? nodes.count : 0), 0);
   const nodes = [
     plural(machines.filter(({ fe }) => fe !== null).length, 'FE'),
     ...(['BE', 'CN'] as const).flatMap(kind => (count(kind) > 0 ? [plural(count(kind), kind)] : [])),

@@ -39,12 +39,18 @@ export interface MachineState {
   readonly fe: 'leader' | 'follower' | 'observer' | Exclude<NodeState, 'up'> | null;
   /** Its BEs, or else its CNs. */
   readonly nodes: NodeCount | null;
+  /** Its CNs, if it has BEs too. */
+  readonly compute_nodes?: NodeCount;
   /** More than one in the middle of an upgrade. */
   readonly releases: readonly string[];
   /** The fullest disk of its BEs that run. */
   readonly disk_percent: number | null;
   readonly if_it_fails: Loss;
 }
+
+/** Returns the BEs and the CNs of a machine. */
+export const nodeCounts = ({ nodes, compute_nodes }: MachineState): NodeCount[] =>
+  [nodes, compute_nodes].flatMap(one => one ?? []);
 
 const HEAD = ['MACHINE', 'FE', 'BE', 'RELEASE', 'DISK', 'IF IT FAILS'];
 
@@ -61,8 +67,8 @@ export function machineTable(
   machines: readonly MachineState[],
   paint: (style: Style, text: string) => string,
 ): string[] {
-  const groups = groupBy(machines, ({ address, fe, nodes, releases, if_it_fails }) =>
-    JSON.stringify([machines.length > ALONE ? fe : address, nodes, releases, if_it_fails]),
+  const groups = groupBy(machines, ({ address, fe, nodes, compute_nodes, releases, if_it_fails }) =>
+    JSON.stringify([machines.length > ALONE ? fe : address, nodes, compute_nodes, releases, if_it_fails]),
   );
   const rows = [...groups.values()].map(group => ({ cells: cellsOf(group), loss: group[0].if_it_fails }));
   const all = [HEAD, ...rows.map(({ cells }) => cells)];
@@ -87,23 +93,23 @@ const LONGEST_NAME = 26;
 const ALONE = 10;
 
 function cellsOf(group: readonly [MachineState, ...MachineState[]]): string[] {
-  const [{ fe, nodes, releases, if_it_fails }] = group;
+  const [{ fe, releases, if_it_fails }] = group;
   const used = group.flatMap(({ disk_percent }) => disk_percent ?? []);
   const percent = used.length === 0 ? '' : `${Math.floor(Math.max(...used))} %`;
   return [
     fitting(visible(named(group.map(({ address }) => address))), LONGEST_NAME),
     fe ?? '',
-    nodes === null ? '' : countText(nodes),
+    nodeCounts(group[0]).map(countText).join(' + '),
     releases.join(' ') || '?',
     percent,
     visible(if_it_fails.why),
   ];
 }
 
-/** `1`, `1 CN`, `down`, `1 of 2`, `2, slow` */
+/** `1`, `1 CN`, `down`, `CN down`, `1 of 2`, `2, slow` */
 function countText({ kind, count, alive, silent }: NodeCount): string {
   const unit = kind === 'CN' ? ' CN' : '';
-  if (count === 1 && (alive === 0 || silent !== undefined)) return silent ?? 'down';
+  if (count === 1 && (alive === 0 || silent !== undefined)) return `${unit} ${silent ?? 'down'}`.trim();
   return `${alive === count ? '' : `${alive} of `}${count}${unit}${silent === undefined ? '' : `, ${silent}`}`;
 }
 

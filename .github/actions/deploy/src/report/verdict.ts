@@ -6,7 +6,7 @@ import { VERBS } from '../verbs.ts';
 import { isLateBackup } from '../verify/backups.ts';
 import { addressAt } from './address-in-text.ts';
 import { addressRange } from './address-range.ts';
-import { isLeaderUnknown, type MachineState } from './machine-table.ts';
+import { isLeaderUnknown, type MachineState, nodeCounts } from './machine-table.ts';
 import type { HostOutcome, RunOutcome, RunReport } from './run-report.ts';
 
 const hostWords: Record<HostOutcome, string> = {
@@ -114,7 +114,7 @@ function nodesOf({ machines, frontends, backends, compute_nodes = [] }: RunRepor
     alive: all.filter(row => row['Alive'] !== 'false').length,
   });
   const own = (kind: 'BE' | 'CN') => {
-    const nodes = machines?.flatMap(one => (one.nodes?.kind === kind ? one.nodes : [])) ?? [];
+    const nodes = machines?.flatMap(nodeCounts).filter(one => one.kind === kind) ?? [];
     const sum = (of: 'count' | 'alive') => nodes.reduce((total, one) => total + one[of], 0);
     return { kind, all: sum('count'), alive: sum('alive') };
   };
@@ -131,7 +131,9 @@ function nodesOf({ machines, frontends, backends, compute_nodes = [] }: RunRepor
   const where = down.length === 0 || down.length === machines?.length ? '' : `, none on ${addressRange(down)}`;
   const all = texts.join(', ').replace(/, ([^,]*)$/, ' and $1');
   const having = (state: 'slow' | 'unknown'): string[] =>
-    machines?.filter(({ fe, nodes }) => fe === state || nodes?.silent === state).map(({ address }) => address) ?? [];
+    machines
+      ?.filter(one => one.fe === state || nodeCounts(one).some(({ silent }) => silent === state))
+      .map(({ address }) => address) ?? [];
   // Nodes of which nothing is known may run too.
   const verb = having('unknown').length > 0 ? 'answer' : 'run';
   const slow = having('slow').length > 0 ? ` Slow to answer: ${addressRange(having('slow'))}.` : '';
@@ -140,7 +142,8 @@ function nodesOf({ machines, frontends, backends, compute_nodes = [] }: RunRepor
 
 const runsFrontend = ({ fe }: MachineState): boolean => fe !== null && fe !== 'down' && fe !== 'unknown';
 
-const isDown = (machine: MachineState): boolean => !runsFrontend(machine) && (machine.nodes?.alive ?? 0) === 0;
+const isDown = (machine: MachineState): boolean =>
+  !runsFrontend(machine) && nodeCounts(machine).every(({ alive }) => alive === 0);
 
 /** After an observation: says how much a deploy would do. */
 function notDeployed(report: RunReport): string {
