@@ -81,6 +81,7 @@ export const SITUATIONS: Readonly<Record<string, (met: Met) => boolean>> = {
   'scale in of a BE: cancelled': met => some(met, step => step.action === 'undrain'),
   'scale in of an FE: stopped': met => titled(met, 'stop an FE that leaves'),
   'scale in of an FE: dropped': met => titled(met, 'remove an FE'),
+  'scale in of an FE: one of two followers': met => titled(met, 'take one of two followers out'),
   'lost metadata: joins again': met =>
     some(met, step => step.action === 'join' && step.reason.startsWith('its metadata is empty')),
   'lost metadata: cut off in a join': met => titled(met, 'move aside the metadata of an interrupted join'),

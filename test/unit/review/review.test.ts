@@ -256,11 +256,16 @@ describe('a review', () => {
       expect(codes(on('/data/a'), on('/data/b'))).toMatchObject({ refused: [], later: [] });
     });
 
-    it('but an FE that can never leave, because no majority would remain without it', () => {
+    it('and not one of two followers that leaves, whichever of them may lead', () => {
       const [one, two] = ['192.168.1.10', '192.168.1.11'];
       const replicas = 'default_replication_num: 2\n';
       const without = yaml([one, `{ address: ${two}, fe: none }`], replicas);
-      expect(codes(yaml([one, two], replicas), without).refused).toEqual(['E_GATE']);
+      expect(codes(yaml([one, two], replicas), without).refused).toEqual([]);
+      const founder = yaml([`{ address: ${one}, fe: none }`, two], replicas).replace(
+        `master_host: ${one}`,
+        `master_host: ${two}`,
+      );
+      expect(codes(yaml([one, two], replicas), founder).refused).toEqual([]);
     });
   });
 

@@ -317,12 +317,15 @@ describe('an FE that leaves', () => {
     ]);
   });
 
-  it('does not leave one behind alone', () => {
-    const { waves, waiting } = makePlan(
-      cluster([{}, { fe: null }, { fe: null }]),
-      becomes(cluster([{}, { fe: null }, { fe: null }]), cluster([{}, {}, { fe: null }])),
-      everything,
-    );
+  it('does not leave one behind of which nobody knows whether it works', () => {
+    const alone = cluster([{}, { fe: null }, { fe: null }]);
+    const two = becomes(alone, cluster([{}, {}, { fe: null }]));
+    const cut = {
+      ...two,
+      hosts: { ...two.hosts, '10.0.0.1': unknown('cut off') },
+      answers: { ...two.answers, '10.0.0.1/starrocks-fe': unknown('cut off') },
+    };
+    const { waves, waiting } = makePlan(alone, cut, everything);
     expect([waves, waiting.map(one => one.code)]).toEqual([[], ['E_GATE']]);
   });
 

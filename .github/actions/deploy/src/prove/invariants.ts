@@ -74,10 +74,22 @@ function works({ world }: Truth, key: string, row: FrontendRow | BackendRow, new
 
 const votes = (row: FrontendRow): boolean => row.role !== 'OBSERVER' && row.last_heartbeat !== null;
 
+/** Addresses of followers that these operations drop, and then stop at once. */
+const droppedFirst = (operations: readonly Operation[]): ReadonlySet<string> =>
+  new Set(
+    operations.flatMap((operation, at) => {
+      if (operation.kind !== 'sql' || operation.statement.kind !== 'dropFollower') return [];
+      const { host } = operation.statement;
+      const next = operations[at + 1];
+      return next?.kind === 'stop' && next.host === host && next.service === 'starrocks-fe' ? [host] : [];
+    }),
+  );
+
 function quorumLost(truth: Truth, steps: readonly Step[]): string[] {
   const { cluster } = truth.world;
   if (!cluster.known) return [];
-  const voters = cluster.value.frontends.filter(votes);
+  const dropped = droppedFirst(operationsOf(steps));
+  const voters = cluster.value.frontends.filter(row => votes(row) && !dropped.has(row.host));
   const newest = newestHeartbeat(cluster.value.frontends);
   const up = voters.filter(row => row.join && works(truth, nodeKey(row.host, 'starrocks-fe'), row, newest));
   const operations = operationsOf(steps);
@@ -176,6 +188,7 @@ function alongTheStep(desired: ClusterJson, truth: Truth, step: Step): string[] 
     const wrong = [
       ...(operation.kind === 'settle' ? wrongSettle(desired, world, operation, step.operations.slice(0, at)) : []),
       ...wrongOperation(desired, { ...truth, world }, operation),
+      ...(operation.kind === 'sql' ? wrongStatement(desired, { ...truth, world }, operation, step) : []),
       ...joinCutOff(desired, truth, operation),
     ];
     world = afterOperation(operation, desired, world);
@@ -203,8 +216,6 @@ function wrongOperation(desired: ClusterJson, truth: Truth, operation: Operation
       return dataGivenUp(desired, truth, operation);
     case 'reboot':
       return wrongReboot(truth, operation.host);
-    case 'sql':
-      return wrongStatement(desired, truth, operation);
     default:
       return [];
   }
@@ -305,7 +316,12 @@ function dataGivenUp(
   return own === undefined || scarce_without?.[own.id] === 0 ? [] : ['data is given up that other BEs may not have'];
 }
 
-function wrongStatement(desired: ClusterJson, truth: Truth, operation: Extract<Operation, { kind: 'sql' }>): string[] {
+function wrongStatement(
+  desired: ClusterJson,
+  truth: Truth,
+  operation: Extract<Operation, { kind: 'sql' }>,
+  step: Step,
+): string[] {
   const { statement } = operation;
   const { cluster } = truth.world;
   if (!cluster.known || !('host' in statement)) return [];
@@ -318,8 +334,11 @@ function wrongStatement(desired: ClusterJson, truth: Truth, operation: Extract<O
       const row = rows.find(one => one.host === statement.host);
       const others = rows.filter(one => one !== row && votes(one));
       const up = others.filter(one => one.alive && one.join).length;
+      // The other one of two followers needs its vote for the drop.
+      const mustRun = others.length === 1 && droppedFirst(step.operations).has(statement.host);
       return [
-        ...(row?.alive === true && truth.away[statement.host] === undefined
+        ...(mustRun && row?.role === 'LEADER' ? ['the leader is dropped'] : []),
+        ...(row?.alive === true && truth.away[statement.host] === undefined && !mustRun
           ? ['an FE that runs is dropped, and answers from old metadata']
           : []),
         ...(up < majority(others.length) ? ['an FE is dropped, and the others are no majority'] : []),

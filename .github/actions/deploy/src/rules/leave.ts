@@ -1,7 +1,7 @@
 import { dataOf } from '../world/data-moves.ts';
 import type { Gate } from '../world/gates.ts';
-import { holds } from '../world/gates.ts';
-import { gracefully } from '../world/graceful-exit.ts';
+import { allHold, electing, holds } from '../world/gates.ts';
+import { gracefully, handOver } from '../world/graceful-exit.ts';
 import { type Operation, statementOn } from '../world/operation.ts';
 import type { BeNode, FeNode, Node, View } from '../world/situation.ts';
 import {
@@ -10,6 +10,7 @@ import {
   down,
   drainedEmpty,
   isFrontend,
+  members,
   reachable,
   roleDiffers,
   running,
@@ -65,7 +66,49 @@ function stopFrontend(v: View, node: FeNode): Next | null {
       ),
     ]);
   }
-  return stopIfSpared(v, node, { title: 'stop an FE that leaves', reason: UNNAMED, what: 'removed' });
+  return (
+    (node.row?.role === 'OBSERVER' ? null : ledByAnother(v)) ??
+    dropSecondOfTwo(v, node, { action: 'remove', reason: UNNAMED, operations: clearFrontend(node, 'removed') }) ??
+    stopIfSpared(v, node, { title: 'stop an FE that leaves', reason: UNNAMED, what: 'removed' })
+  );
+}
+
+/**
+ * One of two followers is no majority, so the other one must still vote when its drop is written. It is dropped while it
+ * runs, which StarRocks allows (seen on a real FE). Returns null for any other FE.
+ * @param then its operations begin with the stop of the FE
+ */
+function dropSecondOfTwo(v: View, node: FeNode, then: Pick<Step, 'action' | 'reason' | 'operations'>): Next | null {
+  const voters = electing(v);
+  if (voters.length !== 2 || voters.every(row => row !== node.row)) return null;
+  const both: Gate = { kind: 'both-vote' };
+  const transfer = handOver(v, node);
+  const gates: Gate[] = transfer.length > 0 ? [both] : [both, { kind: 'leader-elsewhere', address: node.host.address }];
+  const why = allHold(gates, v);
+  if (why !== null) return notYet(v, node, why, v.desired.timeouts.fe_ready, 'taken out');
+  const operations = [...transfer, dropStatement(node), ...then.operations];
+  return wave('take one of two followers out', [step(node, then.action, then.reason, operations, gates)]);
+}
+
+/**
+ * Keeps all followers while only one is to stay, and another one leads that cannot hand over. StarRocks does not drop its
+ * leader, so two would be left, which is the worst number: each of them is needed for the majority.
+ */
+function ledByAnother(v: View): Next | null {
+  const [stays, ...more] = v.frontends.filter(({ service }) => service.role === 'follower');
+  const leader = members(v).find(({ row }) => row?.role === 'LEADER');
+  if (stays === undefined || more.length > 0 || leader === undefined || leader === stays) return null;
+  if (handOver(v, leader).length > 0) return null;
+  const { address } = stays.host;
+  const pause = electing(v).length > 2 ? '' : ' The cluster does not answer meanwhile.';
+  return later([
+    problemAt(
+      leader,
+      'E_LEADER',
+      `Only ${address} is to stay a follower, but ${leader.host.address} leads, and StarRocks cannot drop its leader.`,
+      `Keep ${leader.host.address} as the follower instead. Or run \`docker restart starrocks-fe\` on the machine of the leader until ${address} leads, and deploy again.${pause}`,
+    ),
+  ]);
 }
 
 const UNNAMED = 'it is no longer in cluster.yaml';
@@ -251,16 +294,18 @@ export function changeRoles(v: View): Next | null {
   if (first === undefined) return null;
   const { address: host } = first.host;
   const reason = `it becomes ${first.service.role === 'observer' ? 'an observer' : 'a follower'}`;
-  if (!down(first))
-    return stopIfSpared(v, first, {
-      title: 'stop an FE to change its role',
-      reason,
-      what: 'stopped to change its role',
-    });
+  const aside: Operation = { kind: 'asideMetadata', host, reason: 'role' };
+  if (!down(first)) {
+    return (
+      (first.service.role === 'observer' ? ledByAnother(v) : null) ??
+      dropSecondOfTwo(v, first, { action: 'convert', reason, operations: [stop(first), aside] }) ??
+      stopIfSpared(v, first, { title: 'stop an FE to change its role', reason, what: 'stopped to change its role' })
+    );
+  }
   const gate: Gate = { kind: 'frontend-gone', node: first.key };
   const why = holds(gate, v);
   if (why !== null) return notYet(v, first, why, v.desired.timeouts.fe_ready, 'taken out to change its role');
-  const out: Operation[] = [{ kind: 'asideMetadata', host, reason: 'role' }, dropStatement(first)];
+  const out: Operation[] = [aside, dropStatement(first)];
   const operations = running(first) ? [stop(first), ...out] : out;
   return wave('take an FE out', [step(first, 'convert', reason, operations, [gate])]);
 }

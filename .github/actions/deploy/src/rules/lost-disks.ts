@@ -1,3 +1,4 @@
+import { BE_AWAITED_SECONDS } from '#compiler/contract/cluster-json.ts';
 import { capital } from '#compiler/diagnostics/capital.ts';
 import { plural } from '#compiler/diagnostics/counted.ts';
 import type { Problem } from '../error.ts';
@@ -115,13 +116,13 @@ export const lostStorage = (v: View, nodes: readonly BeNode[]): Problem[] =>
     );
   });
 
-/** The delays are StarRocks' defaults: tablet_sched_be_down_tolerate_time_s, and the same for colocated tables. */
+/** Colocated tables have tablet_sched_colocate_be_down_tolerate_time_s, which is 12 hours by default. */
 function wayWithout({ desired, backends }: View): string {
   const others = backends.filter(node => !computing(node)).length - 1;
-  const replicas = desired.default_replication_num;
+  const { default_replication_num: replicas, be_awaited_seconds: seconds = BE_AWAITED_SECONDS } = desired;
   return others < replicas
     ? `waiting does not help, with only ${plural(others, 'other BE')} for ${plural(replicas, 'replica')}. Write \`disks_lost: true\``
-    : 'deploy again when other BEs have all its tablets. By default, StarRocks begins to copy them 15 minutes after the BE stopped, and those of colocated tables after 12 hours. To go on sooner, write `disks_lost: true`';
+    : `deploy again when other BEs have all its tablets. StarRocks begins to copy them ${plural(Math.ceil(seconds / 60), 'minute')} after the BE stopped, and those of colocated tables hours later. To go on sooner, write \`disks_lost: true\``;
 }
 
 /**

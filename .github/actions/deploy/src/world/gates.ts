@@ -37,6 +37,13 @@ const gates = {
   'nothing-founded': gate<{ readonly founder: string }>(foundedBy),
   /** Without this FE, the followers that are up are still a majority. */
   'quorum-without': gate<OneNode>(quorumWithout),
+  /** The cluster has exactly two followers, and both are up. */
+  'both-vote': gate<unknown>(v => {
+    const voters = electing(v);
+    if (voters.length !== 2) return `the cluster has ${plural(voters.length, 'follower')}`;
+    const sick = voters.find(row => !isUp(v, row));
+    return sick === undefined ? null : `the drop needs the votes of both followers, and ${sick.host} is not healthy`;
+  }),
   /** The replicas and location labels allow these BEs to be down together. */
   'replicas-without': gate<Nodes>(replicasWithout),
   /** The same for BEs that have lost data. Unhealthy tablets do not count, because these BEs cause them. */

@@ -10,11 +10,14 @@ import { down, type FeNode, releasesShown, up, type View } from './situation.ts'
 export function gracefully(v: View, node: FeNode, operations: readonly Operation[]): readonly Operation[] {
   const leads = node.row?.role === 'LEADER';
   if (down(node) || !runsAtLeast(node, leads ? SINCE.leaderDrains : SINCE.followerDrains)) return operations;
-  const next = leads && runsAtLeast(node, SINCE.transferLeader) ? v.frontends.find(one => canLead(v, one)) : undefined;
-  return [
-    ...(next === undefined ? [] : [statementOn(next, 'transferLeader')]),
-    ...operations.map(one => (stops(one) ? { ...one, graceful: true as const } : one)),
-  ];
+  return [...handOver(v, node), ...operations.map(one => (stops(one) ? { ...one, graceful: true as const } : one))];
+}
+
+/** Returns the statement with which this FE hands its leadership over; [] if it does not lead, or cannot do that. */
+export function handOver(v: View, node: FeNode): readonly Operation[] {
+  if (node.row?.role !== 'LEADER' || !runsAtLeast(node, SINCE.transferLeader)) return [];
+  const next = v.frontends.find(one => canLead(v, one));
+  return next === undefined ? [] : [statementOn(next, 'transferLeader')];
 }
 
 /** The FE that runs now decides, not the declared one. Its row may be older than its container, so both must agree. */

@@ -44,7 +44,10 @@ export const sqlOperations = {
     text: 'adding the compute node',
     after: (world, { host, port }) => withBackend(world, newBackend(host, port, 'cn')),
   }),
-  /** The FE must be stopped: a dropped FE that still runs answers from old metadata (seen on a real FE). */
+  /**
+   * The FE must be stopped: a dropped FE that still runs answers from old metadata (seen on a real FE). Only the second of
+   * two followers stops right after it instead.
+   */
   dropFollower: kind<AboutNode>({ text: 'dropping the follower', after: withoutFrontend }),
   dropObserver: kind<AboutNode>({ text: 'dropping the observer', after: withoutFrontend }),
   /** The BE must hold no tablets. */
