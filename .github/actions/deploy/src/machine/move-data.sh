@@ -1,5 +1,5 @@
-# Operations of a session that copy the data of a node. They are long and seldom, so this text comes with their requests,
-# and only then. containers.sh has what the start of a service needs of it.
+# Operations of a session that copy the data of a node, or leave it behind. They are long and seldom, so this text comes with
+# their requests, and only then. containers.sh has what the start of a service needs of it.
 #
 # Data that moves: the copy grows in the new folder itself, which may be the place where a disk is mounted. A hidden note
 # there says whose data it is. Until the copy is whole, it lacks the one file by which a node knows its data (`key`), so
@@ -319,4 +319,52 @@ do_copyMetadata() {
   fi
   [ "$state" != running ] || docker start starrocks-fe
   die "$1 cannot be copied"
+}
+
+# --- data that a node leaves behind
+
+# asideMetadata META COPY REASON: renames the folder, never deletes it
+do_asideMetadata() {
+  state=$(state_of starrocks-fe) || die "$state"
+  [ "$state" != running ] || die 'the FE runs: its metadata is not touched'
+  [ -e "$1" ] || exit 0
+  aside=$1.aside-$(date -u +%Y%m%dT%H%M%SZ)-$3
+  { mv -nT "$1" "$aside" && [ ! -e "$1" ] && mkdir -p "$1"; } || die "$1 cannot be moved aside"
+  for one in joining founding refused; do rm -f "$dir/state/fe/$one" "$2/$one"; done
+  printf '%s\n' "$aside"
+}
+
+# retire MARKER STATE COPY FOLDER...: writes beside each folder who left it and when. Forgets the membership, so that a
+# new BE may start here with empty storage.
+do_retire() {
+  marker=$1 state=$2 copy=$3
+  shift 3
+  rm -f "$state/member" "$copy/member" "$state/draining" || die "$state/member cannot be removed"
+  for folder in "$@"; do
+    [ -e "$folder" ] || continue
+    printf '%s\n' "$marker" | put "$folder.retired" || die "$folder.retired cannot be written"
+  done
+}
+
+# forgetDisks SERVICE STATE COPY [NAME FOLDER]...: takes these storage folders out of both copies of the membership. NAME
+# is that of the folder in the container. Without any folder left, the membership itself is forgotten.
+do_forgetDisks() {
+  service=$1 own=$2 copy=$3
+  shift 3
+  state=$(state_of "$service") || die "$state"
+  [ "$state" != running ] || die "$service runs: its disks are not forgotten"
+  names=' '
+  while [ $# -gt 0 ]; do
+    [ ! -s "$2/cluster_id" ] || die "$2 has data again: deploy once more"
+    names="$names$1 "
+    shift 2
+  done
+  # The copy goes first, because everybody believes the other one.
+  for member in "$copy/member" "$own/member"; do
+    [ -e "$member" ] || continue
+    awk -v names="$names" '{ n = split($0, part, "/") } n < 2 || !index(names, " " part[n] " ")' "$member" >"$tmp/member" ||
+      die "$member cannot be read"
+    if grep -q / "$tmp/member"; then put "$member" <"$tmp/member"; else rm -f "$member"; fi ||
+      die "$member cannot be written"
+  done
 }
