@@ -67,6 +67,14 @@ const troubles: readonly Trouble[] = [
     ['D_CONF', 'D_CRASHES'],
   ],
   [
+    'fewer open files than it demands',
+    'starrocks-be',
+    meanwhile('starrocks-be', host =>
+      edit(host, 'conf/be/be.conf', text => `${text}min_file_descriptor_number = 2000000000\n`),
+    ),
+    ['D_OPEN_FILES', 'D_CRASHES'],
+  ],
+  [
     'storage that is gone',
     'starrocks-be',
     meanwhile('starrocks-be', host => remove(host, 'data/be/storage')),
@@ -213,7 +221,7 @@ describe('the causes of trouble in a cluster', () => {
     expect(diagnoses.map(one => [one.node, one.code])).toEqual([[node(0, 'starrocks-be'), 'D_RENAMED']]);
   });
 
-  it('are told apart on eleven machines, each with another one', async () => {
+  it('are told apart on twelve machines, each with another one', async () => {
     await Promise.all(troubles.map(([, , happens], at) => happens(sandbox.host(FIRST_TROUBLE + at))));
     const expected = troubles.map(([, service, , codes], at) => [node(FIRST_TROUBLE + at, service), codes]);
     await eventually(Object.fromEntries(expected));
