@@ -11,6 +11,7 @@ import {
   mkdtempSync,
   renameSync,
   rmSync,
+  symlinkSync,
   watch,
   writeFileSync,
 } from 'node:fs';
@@ -339,6 +340,8 @@ export class Sandbox {
     mkdirSync(join(folder, 'etc'));
     const lines = [...this.#names].map(([name, address]) => `${address} ${name}\n`);
     writeFileSync(join(folder, 'etc/hosts'), `127.0.0.1 localhost\n${lines.join('')}`);
+    mkdirSync(join(folder, 'machine/etc'), { recursive: true });
+    symlinkSync(join(folder, 'etc/hosts'), join(folder, 'machine/etc/hosts'));
     writeFileSync(join(bin, 'getent'), KNOWS_NAMES, { mode: 0o755 });
   }
 

@@ -394,6 +394,8 @@ function formatted(format: string, container: Container): string {
       return `${Name} ${container.id} ${State.StartedAt}`;
     case '{{.State.StartedAt}}':
       return State.StartedAt;
+    case '{{.State.Running}} {{.Name}} {{.HostsPath}}':
+      return `${State.Running} ${Name} ${container.pathOf('/etc/hosts')}`;
     case '{{.State.Running}}':
       return String(State.Running);
     case '{{index .Config.Labels "starrocks-ha.digest"}}':

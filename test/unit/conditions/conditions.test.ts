@@ -326,7 +326,7 @@ describe('what `doctor --fix` may do', () => {
       { kind: 'setting', name: 'vm.overcommit_memory', value: '1' },
     ]);
     expect(commandOf(settings)).toBe(
-      "printf '%s\\n' '' 'vm.swappiness = 0' 'vm.overcommit_memory = 1' | sudo tee -a /etc/sysctl.d/90-starrocks.conf && sudo sysctl -p /etc/sysctl.d/90-starrocks.conf",
+      "printf '%s\\n' '' 'vm.swappiness = 0\nvm.overcommit_memory = 1' | sudo tee -a /etc/sysctl.d/90-starrocks.conf && sudo sysctl -p /etc/sysctl.d/90-starrocks.conf",
     );
   });
 });

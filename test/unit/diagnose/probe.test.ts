@@ -262,6 +262,7 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
       inodes_free: expect.stringMatching(/^\d+$/),
       reverse_lookup: 'hangs',
       known_names: '',
+      copied_names: '',
       hosts_template: expect.any(String),
       numa_kib: expect.any(String),
     });

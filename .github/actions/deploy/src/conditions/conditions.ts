@@ -1,6 +1,7 @@
 import { access } from './access.ts';
 import { clocks } from './clock.ts';
 import type { Condition } from './condition.ts';
+import { COPIED_NAMES } from './copied-names.ts';
 import { disks } from './disks.ts';
 import { docker } from './docker.ts';
 import { hardware } from './hardware.ts';
@@ -19,6 +20,7 @@ export const CONDITIONS: readonly Condition[] = [
   ...kernel,
   ...clocks,
   NAMES,
+  COPIED_NAMES,
   ...network,
   ...ports,
   ...nextBoot,

@@ -33,7 +33,9 @@ export const SETTINGS_FILE = '/etc/sysctl.d/90-starrocks.conf';
 export function commandOf(changes: readonly Change[]): string {
   const settings = changes.flatMap(one => (one.kind === 'setting' ? [`${one.name} = ${one.value}`] : []));
   const written =
-    settings.length === 0 ? [] : [`${added(settings, SETTINGS_FILE)} && sudo sysctl -p ${SETTINGS_FILE}`, ' && '];
+    settings.length === 0
+      ? []
+      : [`${added([settings.join('\n')], SETTINGS_FILE)} && sudo sysctl -p ${SETTINGS_FILE}`, ' && '];
   const others = changes.flatMap(one => {
     if (one.kind === 'setting') return [];
     if ('lines' in one) return [(one.kind === 'add' ? added : replaced)(one.lines, one.path), ' && '];

@@ -23,6 +23,9 @@ export const knownNames = (said: string): KnownName[] =>
     })
     .toSorted((a, b) => inOrder(a.name, b.name));
 
+/** The fact that `knownNames` reads. */
+export const KNOWN_NAMES = { known_names: 'known_names "$3"' } as const;
+
 /** A fact that only the other machines can tell: the names with the addresses that these have for themselves. */
 export const OWN_ADDRESSES = 'own_addresses';
 
@@ -68,7 +71,7 @@ const factsOf = ({ answer }: Examined) => answer?.machine ?? {};
 export const NAMES = asking({
   ...{ name: 'names of the machines', on: 'named', before: 'start' },
   refuses: examined => (lackOf(factsOf(examined), examined)?.stops ? 'E_NAMES' : null),
-  asks: { known_names: 'known_names "$3"' },
+  asks: KNOWN_NAMES,
   wrong: (_, examined) => lackOf(factsOf(examined), examined)?.says ?? false,
   why: 'The nodes of this cluster find each other by the names of their machines, and by the names of their addresses.',
   fixAsks: HOSTS_TEMPLATE,

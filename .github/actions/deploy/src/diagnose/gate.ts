@@ -37,7 +37,7 @@ function reached(desired: ClusterJson, { hosts }: World): Examined[] {
  * Returns the questions before a deploy, by address. A machine that carries nothing of the cluster yet gets all of
  * them. A machine with a restart gets those about what could keep the service from starting again. A node that
  * is down is started without questions, because that can only help it. Where Prometheus starts or gets new targets, the
- * machine is asked whether it reaches them.
+ * machine is asked whether it reaches them. In a cluster with names, every machine is asked for these.
  */
 export function gateQuestions(
   desired: ClusterJson,
@@ -47,22 +47,28 @@ export function gateQuestions(
   const actions = new Map<string, Set<Action>>();
   for (const { host, action } of waves.flatMap(wave => wave.steps))
     if (host !== null) actions.set(host, (actions.get(host) ?? new Set()).add(action));
-  const asked = reached(desired, world).map(({ host, machine, fleet }): [string, Question[]] => {
+  const all = reached(desired, world);
+  const names = namesIn(desired);
+  const grows = all.some(({ host, machine }) => !isIdle(host) && actions.has(host.address) && isBare(machine));
+  const ofNames = names.names === undefined || actions.size === 0 ? null : grows ? 'start' : 'change';
+  const asked = all.map(({ host, machine, fleet }): [string, Question[]] => {
     const { address, deploy_dir: folder } = host;
+    const facts = (before: Task | null): Question[] =>
+      before === null ? [] : [{ kind: 'machine', address, folder, before, ...names }];
     const steps = actions.get(address);
-    if (steps === undefined) return [address, []];
-    const before = taskOf(steps, machine);
-    const targets = tries(toolWaysBetween(fleet), host);
-    if (isIdle(host) || before === null) return [address, targets];
-    const facts: Question = { kind: 'machine', address, folder, before, ...namesIn(desired) };
-    return [address, [facts, ...tries(waysBetween(fleet), host), ...targets]];
+    const before = steps === undefined || isIdle(host) ? null : taskOf(steps, machine);
+    const targets = steps === undefined ? [] : tries(toolWaysBetween(fleet), host);
+    if (before === null) return [address, [...facts(ofNames), ...targets]];
+    return [address, [...facts(before), ...tries(waysBetween(fleet), host), ...targets]];
   });
   return new Map(asked.filter(([, questions]) => questions.length > 0));
 }
 
+const isBare = ({ containers }: HostWorld): boolean => containers.length === 0;
+
 /** Returns null where nothing can go wrong that only questions would show. */
-function taskOf(steps: ReadonlySet<Action>, { containers }: HostWorld): Task | null {
-  if (containers.length === 0) return 'add';
+function taskOf(steps: ReadonlySet<Action>, machine: HostWorld): Task | null {
+  if (isBare(machine)) return 'add';
   if (steps.has('reboot')) return 'reboot';
   return [...steps].some(action => RESTARTS.has(action)) ? 'start' : null;
 }

@@ -200,6 +200,29 @@ known_names() {
   wait
 }
 
+# copied_names NAMES: prints `CONTAINER PATH NAME=ADDRESS …;` for each running container, with the names for which its copy of
+# /etc/hosts has another line than the machine's file; `?` where it has none
+copied_names() {
+  [ -n "$1" ] && ids=$(ask ps -aq --no-trunc) && [ -n "$ids" ] || return 0
+  # shellcheck disable=SC2086 # ids are words
+  ask inspect --format '{{.State.Running}} {{.Name}} {{.HostsPath}}' $ids | awk -v names="$1" -v own="$top/etc/hosts" '
+    function scan(path,   line, word, n, i, more) {
+      while ((more = (getline line < path)) > 0) {
+        sub(/#.*/, "", line); n = split(line, word)
+        for (i = 2; i <= n && word[1] !~ /:/; i++) if (!((path, word[i]) in at)) at[path, word[i]] = word[1]
+      }
+      close(path)
+      return more == 0
+    }
+    BEGIN { count = split(names, name); scan(own) }
+    $1 == "true" && NF == 3 && scan($3) {
+      printf "%s %s", substr($2, 2), $3
+      for (i = 1; i <= count; i++)
+        if (at[$3, name[i]] != at[own, name[i]]) printf " %s=%s", name[i], (at[$3, name[i]] == "" ? "?" : at[$3, name[i]])
+      printf ";"
+    }'
+}
+
 # --- settings of the machine
 
 # The shell reads byte by byte, and gets only the first byte of a setting under /proc/sys.

@@ -66,18 +66,17 @@ const words = (question: Question): string[] => {
 };
 
 /** A deploy asks nothing about a condition that every observation shows already. */
-const factsBefore = (task?: Task): string[] =>
-  CONDITIONS.filter(one => task === undefined || (one.asks !== null && needs(task, one))).flatMap(one =>
-    Object.keys(factsOf(one)),
-  );
+const factsBefore = (task?: Task): string[] => [
+  ...commandsOf(CONDITIONS.filter(one => task === undefined || (one.asks !== null && needs(task, one)))).keys(),
+];
 
-const factsOf = ({ asks, fixAsks }: (typeof CONDITIONS)[number]) => ({ ...asks, ...fixAsks });
+/** By the name of the fact, which several conditions may ask for. */
+const commandsOf = (conditions: typeof CONDITIONS): ReadonlyMap<string, string> =>
+  new Map(conditions.flatMap(({ asks, fixAsks }) => Object.entries({ ...asks, ...fixAsks })));
 
 /** Each condition brings its own commands: `fact_NAME` prints the fact NAME. */
 export const script = [
-  ...CONDITIONS.flatMap(one => Object.entries(factsOf(one))).map(
-    ([name, command]) => `fact_${name}() {\n  ${command}\n}\n`,
-  ),
+  ...[...commandsOf(CONDITIONS)].map(([name, command]) => `fact_${name}() {\n  ${command}\n}\n`),
   probeScript,
 ].join('');
 

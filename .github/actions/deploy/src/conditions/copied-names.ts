@@ -1,0 +1,67 @@
+import { someNames } from '#compiler/diagnostics/counted.ts';
+import { containersOf } from '../world/place.ts';
+import { asking, type Examined } from './condition.ts';
+import { type Change, run } from './fix.ts';
+import { KNOWN_NAMES, knownNames } from './names.ts';
+
+/** A running container whose copy of /etc/hosts leads to other addresses than the machine finds. */
+interface OldCopy {
+  readonly container: string;
+  /** Of the copy, on the machine. */
+  readonly path: string;
+  /** With the addresses that the machine finds. */
+  readonly names: readonly { readonly name: string; readonly address: string }[];
+}
+
+/** Reads `CONTAINER PATH NAME=ADDRESS …;`, as `copied_names` in probe.sh prints it. */
+function oldCopies({ host, answer, files }: Examined): OldCopy[] {
+  const { known_names = '', copied_names = '' } = answer?.machine ?? {};
+  const found = new Map(knownNames(known_names).map(({ name, address }) => [name, address]));
+  const compose = files?.get('docker-compose.yml')?.toString() ?? '';
+  return copied_names.split(';').flatMap(one => {
+    const [container = '', path = '', ...differing] = one.split(' ');
+    const names = knownNames(differing.join(' ')).flatMap(({ name, address: copied }) => {
+      const address = found.get(name) ?? null;
+      // The start scripts write the machine's own name, and those of `extra_hosts`.
+      const isWritten = name === host.address || compose.includes(`- ${copied} ${name}\n`);
+      return isWritten || address === null || address === copied ? [] : [{ name, address }];
+    });
+    const isOurs = containersOf(host).some(({ name }) => name === container);
+    return isOurs && names.length > 0 ? [{ container, path, names }] : [];
+  });
+}
+
+const oldNames = (examined: Examined): string[] => [
+  ...new Set(oldCopies(examined).flatMap(({ names }) => names.map(({ name }) => name))),
+];
+
+/** Takes FILE NAMES LINE…. It writes into the same file, because the container has that one mounted. */
+const REPLACE_LINES = `file=$1 names=$2; shift 2
+others=$(awk -v names=" $names " '{ for (i = 2; i <= NF && $i !~ /^#/; i++) if (index(names, " " $i " ")) next } 1' "$file") &&
+  printf '%s\\n' "$@" "$others" >"$file"`;
+
+const renew = ({ path, names }: OldCopy): Change =>
+  run(
+    ...['sh', '-c', REPLACE_LINES, 'sh', path, names.map(({ name }) => name).join(' ')],
+    ...names.map(({ name, address }) => `${address} ${name}`),
+  );
+
+export const COPIED_NAMES = asking({
+  ...{ name: 'names in running containers', on: 'named', before: 'change' },
+  // A new machine cannot join. Otherwise the deploy may be the one that brings a node back.
+  refuses: examined =>
+    oldNames(examined).some(name => examined.fleet.machines.get(name)?.containers.length === 0) ? 'E_NAMES' : null,
+  asks: { ...KNOWN_NAMES, copied_names: 'copied_names "$3"' },
+  wrong: (_, examined) => {
+    const containers = oldCopies(examined).map(({ container }) => container);
+    const names = someNames(oldNames(examined), 5);
+    const seen = `On ${examined.host.address}, the address of ${names} is old or missing in ${containers.join(', ')}.`;
+    return containers.length > 0 && seen;
+  },
+  why: 'A container keeps the copy of /etc/hosts that it got at its start.',
+  fix: examined => ({
+    todo: 'Write the new addresses into the running containers, without a restart',
+    command: 'npm run doctor -- --fix',
+    changes: oldCopies(examined).map(renew),
+  }),
+});
