@@ -13,7 +13,7 @@ import { type ConfPorts, confPortsOfBe, confPortsOfFe } from './rules/conf-ports
 import { secretLines, secretVariables } from './rules/conf-secrets.ts';
 import { containerFiles } from './rules/container-files.ts';
 import { type Draft, type DraftBe, type DraftHost, draftOf } from './rules/draft.ts';
-import { folderOfInstance } from './rules/folders.ts';
+import { defaultStorage, folderOfInstance } from './rules/folders.ts';
 import { registryLogin } from './rules/images.ts';
 import { withKnownSecrets } from './rules/known-secrets.ts';
 import { type MemoryPlan, planMemory } from './rules/memory.ts';
@@ -187,8 +187,12 @@ function beOf(host: DraftHost, be: DraftBe, ports: Be['ports'], share: MemoryPla
     container_memory: share?.container ?? 0,
     cpuset: cpuset?.value ?? null,
     memory_nodes: (memory_nodes ?? host.resources.memory_nodes)?.value ?? null,
-    storage: (storage.length > 0 ? storage : [undefined]).map(folder => ({
-      path: folder?.path.value ?? null,
+    storage: (storage.length > 0 ? storage : [undefined]).map((folder, position) => ({
+      // To name the default folder changes nothing: the state of the BE stays beside it.
+      path:
+        position === 0 && folder?.path.value === defaultStorage(host.deploy_dir.value, index)
+          ? null
+          : (folder?.path.value ?? null),
       medium: folder?.medium?.value ?? null,
       capacity: sizeOf(folder?.capacity)?.value ?? null,
     })),

@@ -1,7 +1,7 @@
 import { isName } from '../contract/address.ts';
 import type { BeIndex } from '../contract/cluster-json.ts';
 import type { Finding } from '../diagnostics/finding.ts';
-import { stateBeside } from '../emit/service-folders.ts';
+import { beFolder, stateBeside } from '../emit/service-folders.ts';
 import { beLabel } from '../ports/names.ts';
 import type { Placed, Span } from '../source/span.ts';
 import { isLoopback } from './addresses.ts';
@@ -55,6 +55,17 @@ export function folderOfInstance(folder: string | undefined, index: BeIndex): st
   return index === 0 ? folder : `${folder}-${index}`;
 }
 
+const ownData = (deployDir: string, index: BeIndex): string => `${deployDir}/data/${beFolder(index)}`;
+
+/** Returns the folder in which a BE stores its data if cluster.yaml names none. */
+export const defaultStorage = (deployDir: string, index: BeIndex): string => `${ownData(deployDir, index)}/storage`;
+
+/** Whether it is the default folder or one beside it: a BE that gets a second disk must name its first one too. */
+function isAmongOwnData(folder: string, deployDir: string, index: BeIndex): boolean {
+  const own = ownData(deployDir, index);
+  return folder.startsWith(`${own}/`) && !within(folder, `${own}/state`);
+}
+
 function checkHost(host: DraftHost, sandbox: boolean): Finding[] {
   const deployDir = host.deploy_dir;
   const findings = refuseFolder(deployDir, '`deploy_dir`', sandbox);
@@ -65,7 +76,7 @@ function checkHost(host: DraftHost, sandbox: boolean): Finding[] {
       const bad = refuseFolder(path, 'A data folder', sandbox);
       findings.push(...bad);
       if (bad.length > 0) continue;
-      if (overlaps(path.value, deployDir.value))
+      if (overlaps(path.value, deployDir.value) && !isAmongOwnData(path.value, deployDir.value, index))
         findings.push(inDeployDir(path, deployDir, 'leave `storage` out: data is then stored in `deploy_dir`'));
       const owner = beLabel(index);
       findings.push(...claim(taken, { folder: path.value, owner, at: path.at }, host));

@@ -1,0 +1,46 @@
+import { describe, expect, it } from 'vitest';
+import { compile } from '#compiler/compile.ts';
+import { review } from '#deploy/review/review.ts';
+import { side, sides, three, yaml } from '../../review/sides.ts';
+
+const DEFAULT = '/opt/starrocks-ha/data/be/storage';
+
+const storing = (...paths: readonly string[]): string =>
+  yaml([
+    ...three.slice(0, 2),
+    `{ address: 192.168.1.12, be: { storage: [${paths.map(path => `{ path: ${path} }`).join(', ')}] } }`,
+  ]);
+
+const errors = (text: string): string[] =>
+  compile({ file: 'cluster.yaml', text, previous: null })
+    .diagnostics.filter(({ severity }) => severity === 'error')
+    .map(({ code }) => code);
+
+describe('the default folder of a BE', () => {
+  it('means the same whether cluster.yaml names it or not', () => {
+    expect(side(storing(DEFAULT)).json).toEqual(side(yaml(three)).json);
+  });
+
+  it('stays where it is when a second disk is added, and only that BE restarts', () => {
+    const { waves, problems, waiting } = review(sides(yaml(three), storing(DEFAULT, '/data2/be')));
+    const steps = waves.flatMap(wave => wave.steps).filter(({ action }) => action !== 'prepare');
+    expect([problems, waiting]).toEqual([[], []]);
+    expect(steps.map(({ host, service, operations }) => [host, service, operations.map(({ kind }) => kind)])).toEqual([
+      ['192.168.1.12', 'starrocks-be', ['activate']],
+    ]);
+  });
+
+  it('must keep its place in the list once it has data', () => {
+    const { problems } = review(sides(yaml(three), storing('/data2/be', DEFAULT)));
+    expect(problems).toMatchObject([{ code: 'E_DATA_MOVED', hint: expect.stringContaining(`${DEFAULT} comes first`) }]);
+  });
+
+  it('may have others beside it', () => {
+    expect(errors(storing(DEFAULT, `${DEFAULT}2`))).toEqual([]);
+  });
+
+  it.each(['data/be', 'data/be/state', 'data/be/state/a', 'data/be-1/storage', 'data/fe/meta', 'conf/be'])(
+    'does not open deploy_dir/%s',
+    path => expect(errors(storing(`/opt/starrocks-ha/${path}`))).toEqual(['E_STORAGE_SHARED']),
+  );
+});
