@@ -3,6 +3,7 @@ import { releaseOfImage } from '#compiler/releases/order.ts';
 import { withFe } from './change-world.ts';
 import { newBackend, newFrontend } from './fresh-world.ts';
 import { majority } from './gates.ts';
+import { stopped } from './machine-operations.ts';
 import { backendAt, placesOf } from './place.ts';
 import { isVoter, leaderRow } from './row.ts';
 import type { BackendRow, Container, FeData, FrontendRow, HostWorld, Machines, Switches, World } from './world.ts';
@@ -19,7 +20,8 @@ const DEFAULT_SWITCHES: Switches = {
 
 /** Returns the world after everything that running processes do on their own: found, elect, join, send heartbeats. */
 export function afterHeartbeats(desired: ClusterJson, world: World): World {
-  const machines = machinesOf(world.hosts);
+  const seen = machinesOf(world.hosts);
+  const machines = withoutCrashing(desired, seen, world.answers);
   const cluster = registered(desired, elect(desired, world, machines), machines);
   const [declared, leaving] = [placesOf(desired.hosts), placesOf(world.leaving)];
   /** Whether each node answers. */
@@ -74,7 +76,7 @@ export function afterHeartbeats(desired: ClusterJson, world: World): World {
     ...world,
     hosts: {
       ...world.hosts,
-      ...changedMachines(machines, frontends, fresh, answers, desired.shared_data !== undefined),
+      ...changedMachines(seen, frontends, fresh, answers, desired.shared_data !== undefined),
     },
     cluster: known({
       ...{ ...rows, leader, frontends, backends: drained(desired, backends) },
@@ -86,13 +88,31 @@ export function afterHeartbeats(desired: ClusterJson, world: World): World {
   };
 }
 
+/**
+ * Returns the machines as if nodes were stopped that crash again and again with a definition that cluster.yaml has corrected
+ * since. They do not recover before they get the new one. Nodes whose release changes must wait for their turn instead.
+ */
+function withoutCrashing({ hosts }: ClusterJson, machines: Machines, answers: World['answers']): Machines {
+  let found: Map<string, HostWorld> | null = null;
+  for (const { host, service, key } of placesOf(hosts).all) {
+    const machine = (found ?? machines).get(host.address);
+    const container = machine?.containers.find(one => one.service === service.name);
+    if (machine === undefined || container === undefined || container.restarts === 0) continue;
+    const isCorrected = container.digest !== service.digest && container.image === service.image;
+    if (!isCorrected || isWell(container) || doesAnswer(answers, key)) continue;
+    found ??= new Map(machines);
+    found.set(host.address, stopped(machine, service.name));
+  }
+  return found ?? machines;
+}
+
 /** Returns the world after a wait. Unhealthy tablets are copied if the scheduler is on and enough BEs can take them. */
 export function afterWait(desired: ClusterJson, world: World): World {
   const after = afterHeartbeats(desired, world);
   const rows = after.cluster.known ? after.cluster.value : null;
   if (rows === null || (rows.unhealthy_tablets ?? 0) === 0) return after;
-  const stopped = after.switches[rows.leader ?? '']?.tablet_sched_max_scheduling_tablets === '0';
-  if (stopped || takersOf(rows.backends) < desired.default_replication_num) return after;
+  const isOff = after.switches[rows.leader ?? '']?.tablet_sched_max_scheduling_tablets === '0';
+  if (isOff || takersOf(rows.backends) < desired.default_replication_num) return after;
   return { ...after, cluster: known({ ...rows, unhealthy_tablets: 0 }) };
 }
 

@@ -380,7 +380,7 @@ const withContainer = (machine: HostWorld, service: string, change: Partial<Cont
 export const stopped = (machine: HostWorld, service: string) => withContainer(machine, service, { state: 'exited' });
 
 const restarted = (machine: HostWorld, service: ServiceName) =>
-  withContainer(machine, service, { ...STARTED, changing: [] });
+  withContainer(machine, service, { ...STARTED, restarts: 0, changing: [] });
 
 const withoutContainer = (machine: HostWorld, service: string): HostWorld => ({
   ...machine,
