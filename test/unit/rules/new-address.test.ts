@@ -3,6 +3,7 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
 import { violations } from '#deploy/prove/invariants.ts';
 import { prove } from '#deploy/prove/prove.ts';
+import { planNow } from '#deploy/review/headline.ts';
 import { servicesOf } from '#deploy/world/place.ts';
 import { asDeclared, asRegistered } from '#deploy/world/registered.ts';
 import { type HostWorld, known, unknown, type World } from '#deploy/world/world.ts';
@@ -11,6 +12,7 @@ import {
   deployed,
   everything,
   plannedStatements,
+  plannedSteps,
   rowsOf,
   stopped,
   withBackends,
@@ -169,7 +171,25 @@ describe('a new address is refused', () => {
     const world = { ...moved({ before: one, old: '10.0.0.1' }), cluster: unknown('no FE answers') };
     expect(refused(world, wanted)).toEqual([0, `E_ADDRESS_MOVED ${NEW}`]);
     expect(hintOf(world, wanted)).toContain('Give the machine its address 10.0.0.1 back');
+    expect(hintOf(world, wanted)).toMatch(/bdbje_reset_election_group.*npm run restore/);
   });
+});
+
+it('the only FE starts at its new address once a person has recovered its metadata there', () => {
+  const one = cluster([{}], { default_replication_num: 1 });
+  const recovered = moved({
+    ...{ before: one, old: '10.0.0.1' },
+    machine: machine => ({ ...machine, fe: { ...machine.fe, name: `${NEW}_9010_1798268720626` } }),
+  });
+  const { waves, problems } = planOf({ ...recovered, cluster: unknown('no FE answers') }, readdressed(one, '10.0.0.1'));
+  expect([problems, waves[0]?.title]).toEqual([[], 'start all followers together, because no leader answers']);
+});
+
+it('the plan for a new address does not say that the old one leaves', () => {
+  const { headline, dangers } = planNow(desired, moved(), plannedSteps(desired, moved()));
+  expect(dangers).toEqual([]);
+  expect(headline).toContain(`registers BEs with the new address ${NEW}`);
+  expect(headline).not.toContain('removes');
 });
 
 it('after a full stop, the other followers start first, and then the FE with a new address joins', () => {

@@ -1,6 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { plural, someNames } from '#compiler/diagnostics/counted.ts';
 import { upgradeWarnings, versionChange } from '../rules/upgrade.ts';
+import { hasMoved } from '../world/moved-machines.ts';
 import { isProxy, isTool } from '../world/place.ts';
 import { lookAt, neverRan, type View } from '../world/situation.ts';
 import { type Action, outagesOf, RESTARTS, type Step } from '../world/step.ts';
@@ -39,6 +40,7 @@ export function headline(
     ...movedData(steps, nodesOf),
     ...toolTexts(watching.filter(({ host }) => host !== null && !whole.has(host))),
     ...liveText(steps.filter(({ action }) => action === 'set')),
+    ...hostText('registers BEs with the new address', steps, 'readdress'),
     ...hostText('labels', steps, 'label'),
     ...hostText('changes files on', others, 'refresh'),
     ...hostText('reboots', steps, 'reboot'),
@@ -69,7 +71,10 @@ export function planNow(
   };
   const hosts = [
     ...desired.hosts.filter(({ address }) => !isNew(address)),
-    ...world.leaving.filter(({ address }) => desired.hosts.every(host => host.address !== address)),
+    ...world.leaving.filter(
+      ({ address }) =>
+        desired.hosts.every(host => host.address !== address) && !hasMoved(desired.hosts, world, address),
+    ),
   ];
   const from = versionChange(v)?.from;
   const base = steps.some(({ action }) => action === 'found')

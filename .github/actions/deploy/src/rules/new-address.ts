@@ -110,7 +110,7 @@ function withoutLeader(v: View): Problem[] {
       node,
       'E_ADDRESS_MOVED',
       `No leader answers, and the FE on ${node.host.address} can start only as ${formerAddress(node)}.`,
-      `Give the machine its address ${formerAddress(node)} back, also in cluster.yaml, and deploy. An address can change while other FEs are a majority, as two of three are.`,
+      `Give the machine its address ${formerAddress(node)} back, also in cluster.yaml, and deploy. An address can change while other FEs are a majority, as two of three are. If the old address is gone for good, make one FE the only follower in cluster.yaml. Follow StarRocks’ metadata recovery for it, with bdbje_reset_election_group = true in a container of your own, remove that container once the FE leads, and deploy. Or found a new cluster, and \`npm run restore -- all\` brings back a backup.`,
     ),
   );
 }

@@ -20,6 +20,8 @@ import { type BackendRow, type FrontendRow, MAPPED, machineAt, type World } from
  * declared one. A deploy replaces the file when it starts the service at the new address.
  */
 export function formerAddress({ machine, service, host }: Pick<Node, 'machine' | 'service' | 'host'>): string | null {
+  // StarRocks' metadata recovery gives an FE a name with the address at which it runs (NodeMgr.isFeNodeNameValid).
+  if (service.kind === 'fe' && machine?.fe.name?.startsWith(`${host.address}_`) === true) return null;
   const path = `${service.name}.env`;
   if (host.files.some(file => file.path === path && file.sha256 === machine?.files[path])) return null;
   const [, before] = /^HOST_IP=(\S+)$/m.exec(machine?.texts?.[path] ?? '') ?? [];
