@@ -355,3 +355,30 @@ function copyOfAnother(one: Moving): void {
   writeFile(one.to, '.starrocks-ha-copy');
   writeFileSync(join(one.to, '.starrocks-ha-copy'), 'from /disk9/be\naside /disk9/be.moved\n');
 }
+
+describeOnMachines(shells, 'data that somebody has moved by hand on a machine with', shell => {
+  /** @param damage what else has happened */
+  async function activated(damage: (one: Moving) => void) {
+    const one = moving(shell);
+    mkdirSync(dirname(one.to), { recursive: true });
+    renameSync(one.from, one.to);
+    damage(one);
+    const session = await one.session();
+    await session.run(stage);
+    return session.run(activate);
+  }
+
+  it.each<[string, (one: Moving) => void]>([
+    ['is gone', () => undefined],
+    ['is empty', one => mkdirSync(join(one.from, 'lost+found'), { recursive: true })],
+  ])('is what the BE starts with if the old folder %s', async (_, damage) => {
+    await expect(activated(damage)).resolves.toBeUndefined();
+  });
+
+  it.each<[string, (one: Moving) => void]>([
+    ['a part of it is still in the old folder', one => one.write('data/8/10043/0.dat', 'rows')],
+    ['the new folder lacks the cluster id', one => rmSync(join(one.to, 'cluster_id'))],
+  ])('is refused if %s', async (_, damage) => {
+    expect((await problemOf(activated(damage))).code).toBe('E_DATA_MOVED');
+  });
+});

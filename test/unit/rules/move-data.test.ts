@@ -264,3 +264,49 @@ it('moves the metadata of FEs, the leader’s last', () => {
   expect(moves).toEqual(['10.0.0.2', '10.0.0.3', '10.0.0.1'].map(host => `move the data of ${fe} on ${host}`));
   expect(prove(other, world, everything, makePlan(other, world, everything)).problem).toBeNull();
 });
+
+describe('data that somebody has moved by hand', () => {
+  const one = cluster([disk, {}, {}]);
+  const halted = stopped(meets(one, deployed(three)), '10.0.0.1', be);
+  const brought = on(halted, '10.0.0.1', { brought: [TO] });
+
+  it('is taken as it is', () => {
+    const steps = plannedSteps(one, brought).filter(({ service }) => service === be);
+    expect(steps.map(({ reason, operations }) => [reason, operations.map(({ kind }) => kind)])).toEqual([
+      [`its data is in ${TO} already`, ['activate']],
+    ]);
+    expect(prove(one, brought, everything, makePlan(one, brought, everything)).problem).toBeNull();
+  });
+
+  it('needs a deploy: the old container would start without it', () => {
+    expect(story(one, brought, { ...everything, intent: 'start' })).toEqual([['E_DATA_MISSING']]);
+  });
+
+  it('is not offered to be given up while the new folder holds something else, which may be that data', () => {
+    const lost = { storage: 'empty', cluster_id: null, member: 'new' } as const;
+    const { problems, waiting } = makePlan(
+      one,
+      on(halted, '10.0.0.1', { taken: [TO], be: { [be]: lost } }),
+      everything,
+    );
+    expect([...problems, ...waiting].map(({ code, hint }) => [code, hint])).toEqual([
+      ['E_DATA_MOVED', expect.stringContaining('cluster_id')],
+    ]);
+  });
+});
+
+describe('with a table that has one replica', () => {
+  const thin = { ...before, single_replica_tables: ['sales.orders'] };
+
+  it('no data moves, and the plan names the table', () => {
+    const { waves, waiting } = makePlan(moved, thin, everything);
+    expect(waves).toEqual([]);
+    expect(waiting).toMatchObject(
+      [1, 2, 3].map(() => ({ code: 'E_OUTAGE', message: expect.stringContaining('sales.orders') })),
+    );
+  });
+
+  it('it moves as ever if cluster.yaml allows an outage', () => {
+    expect(story({ ...moved, allow_outage: true }, thin)).toEqual(story(moved, before));
+  });
+});

@@ -208,7 +208,8 @@ same_data() {
       *"$line_end$at $old$line_end"*) ;;
       *"$line_end$at "*)
         wanted=${2#*"$at "} wanted=${wanted%%"$line_end"*}
-        is_copy "$1" "$old" "$wanted" || die "E_DATA_MOVED its data lies in $old, and $wanted would be mounted"
+        is_copy "$1" "$old" "$wanted" || was_brought "$old" "$wanted" ||
+          die "E_DATA_MOVED its data lies in $old, and $wanted would be mounted"
         # StarRocks would find each tablet twice.
         case "$2$line_end" in
           *" $old$line_end"*) die "E_DATA_MOVED $old and its copy in $wanted would both be mounted" ;;
@@ -239,6 +240,12 @@ started() { docker inspect --format '{{.State.StartedAt}}' "$1" 2>/dev/null || e
 # is_copy SERVICE OLD NEW: succeeds if the new folder has all data of the old one, and the service did not run since
 is_copy() {
   [ "$(noted "$3" from)" = "$2" ] && [ "$(noted "$3" whole)" = "$(started "$1")" ] && [ "$(state_of "$1")" = there ]
+}
+
+# was_brought OLD NEW: succeeds if a person has moved the data: the new folder has it, and nothing is left in the old one
+was_brought() {
+  [ -s "$2/cluster_id" ] || [ -s "$2/image/VERSION" ] || return 1
+  [ ! -e "$1" ] || [ -z "$(find "$1/" -mindepth 1 -maxdepth 1 ! -name lost+found -print -quit 2>&1)" ]
 }
 
 # no_half_copy MOUNTS: fails if one of these folders holds a copy that is not whole

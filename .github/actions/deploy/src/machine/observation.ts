@@ -144,6 +144,7 @@ export function parseObservation(
     vacant: lines(text('vacant')),
     ...copiesOf(text('copies'), Number(clock)),
     ...(found('taken') !== null && { taken: lines(text('taken')) }),
+    ...(found('brought') !== null && { brought: lines(text('brought')) }),
     ...(found('unmounted') !== null && { unmounted: lines(text('unmounted')) }),
     fe: feOf(text('fe')),
     be: Object.fromEntries(all('be').map(fact => beOf(fact, host))),

@@ -8,12 +8,12 @@ type Of<Kind> = Extract<MachineOperation, { readonly kind: Kind }>;
 export function startWithoutData(desired: ClusterJson, { world }: Truth, { host, service }: Of<'activate'>): string[] {
   const answer = world.hosts[host];
   if (answer?.known !== true || service === 'starrocks-cn') return [];
-  const { containers, copies = [] } = answer.value;
+  const { containers, copies = [], brought = [] } = answer.value;
   const declared = desired.hosts.find(one => one.address === host);
   const folders = [declared?.fe, ...(declared?.be ?? [])].find(one => one?.name === service)?.folders ?? [];
   const mounts = containers.find(one => one.service === service)?.mounts;
   const lacking = folders.filter(({ use, container, host: path }) => {
-    if (use !== 'meta' && use !== 'storage') return false;
+    if ((use !== 'meta' && use !== 'storage') || brought.includes(path)) return false;
     const copy = copies.find(one => one.path === path);
     const isThere = mounts === undefined ? copy === undefined : [undefined, path].includes(mounts[container]);
     return !isThere && copy?.state !== 'whole';

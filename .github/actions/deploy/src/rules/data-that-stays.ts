@@ -48,7 +48,9 @@ function whyItStays(
   const back = `put the old folder back: ${from}.`;
   const copy = copyAt(machine, to);
   if (machine.taken?.includes(to) || (copy !== undefined && copy.from !== from)) {
-    return { reason: `${to} is not empty`, hint: `Name an empty folder in cluster.yaml, or ${back}` };
+    const key = service.kind === 'fe' ? 'image/VERSION' : 'cluster_id';
+    const own = `If you have copied the data there while the node was stopped, name the folder that has the file ${key}, and give ${from} another name.`;
+    return { reason: `${to} is not empty`, hint: `Name an empty folder in cluster.yaml, or ${back} ${own}` };
   }
   if (machine.containers.some(({ mounts }) => Object.values(mounts).includes(to))) {
     const hint = `Data folders are known by their places in the list. Keep their order, or name an empty folder.`;

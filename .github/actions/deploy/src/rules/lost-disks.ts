@@ -2,6 +2,7 @@ import { BE_AWAITED_SECONDS } from '#compiler/contract/cluster-json.ts';
 import { capital } from '#compiler/diagnostics/capital.ts';
 import { plural } from '#compiler/diagnostics/counted.ts';
 import type { Problem } from '../error.ts';
+import { movesOf } from '../world/data-moves.ts';
 import { allHold, type Gate, holds, notMounted } from '../world/gates.ts';
 import { gatesOf, type Operation } from '../world/operation.ts';
 import {
@@ -86,15 +87,21 @@ function missedDisks(v: View): Problem[] {
   const lost = candidates(v);
   if (lost.length === 0 || lost.some(node => whyNot(v, node) === null)) return [];
   if (othersComeFirst(v, lost)) return [];
-  return lost.map(node =>
-    problemAt(
-      node,
-      'E_DISK_LOST',
-      `${hadData(node)}, and cannot start without it: ${whyNot(v, node)}.`,
-      `If a disk is not mounted, mount it and deploy again. If its data is lost for good, write \`disks_lost: true\` at ${node.host.address} in cluster.yaml and deploy: the BE starts without that data, and StarRocks copies what other BEs have.`,
-    ),
-  );
+  return lost
+    .filter(node => !mayBeElsewhere(node))
+    .map(node =>
+      problemAt(
+        node,
+        'E_DISK_LOST',
+        `${hadData(node)}, and cannot start without it: ${whyNot(v, node)}.`,
+        `If a disk is not mounted, mount it and deploy again. If its data is lost for good, write \`disks_lost: true\` at ${node.host.address} in cluster.yaml and deploy: the BE starts without that data, and StarRocks copies what other BEs have.`,
+      ),
+    );
 }
+
+/** A new folder of the BE is not empty, so its data may be there. `dataThatStays` says what to do. */
+const mayBeElsewhere = ({ service, machine }: BeNode): boolean =>
+  movesOf(service, machine).some(({ to }) => machine?.taken?.includes(to));
 
 /** Whether a node besides these BEs has yet to come up. Until then, nobody can tell who else has their tablets. */
 const othersComeFirst = (v: View, lost: readonly BeNode[]): boolean =>
@@ -112,7 +119,7 @@ export const lostStorage = (v: View, nodes: readonly BeNode[]): Problem[] =>
       node,
       'E_STORAGE_LOST',
       `The storage of ${service.name} on ${host.address} was part of cluster ${id || '(id unknown)'} and is empty now.${why === null ? '' : ` ${capital(why)}.`}`,
-      `If a disk is not mounted, mount it and deploy again. If the data is lost, ${wayWithout(v)} at this host in cluster.yaml and deploy: the BE starts empty, and StarRocks copies what other BEs have.`,
+      `If a disk is not mounted, mount it and deploy again. If the data was moved, name its new folder in cluster.yaml. If it is lost, ${wayWithout(v)} at this host in cluster.yaml and deploy: the BE starts empty, and StarRocks copies what other BEs have.`,
     );
   });
 
@@ -135,7 +142,7 @@ function missedStorage(v: View): Problem[] {
   if (lost.length === 0 || othersComeFirst(v, lost)) return [];
   return lostStorage(
     v,
-    lost.filter(node => holds({ kind: 'replaced-elsewhere', node: node.key }, v) !== null),
+    lost.filter(node => !mayBeElsewhere(node) && holds({ kind: 'replaced-elsewhere', node: node.key }, v) !== null),
   );
 }
 
@@ -165,5 +172,5 @@ export const dataMissing = (node: Node): Problem =>
     node,
     'E_DATA_MISSING',
     `A data folder of ${node.service.name} on ${node.host.address} is empty and was not.`,
-    'Check whether its disk is mounted there. If the data is lost, deploy, which says what can be done.',
+    'Check whether its disk is mounted there. If the data is lost or was moved, deploy, which says what can be done.',
   );

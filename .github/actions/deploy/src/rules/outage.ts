@@ -1,3 +1,5 @@
+import { someNames } from '#compiler/diagnostics/counted.ts';
+import { movesOf } from '../world/data-moves.ts';
 import { electing, majority, replicasAway } from '../world/gates.ts';
 import { memoize } from '../world/memoize.ts';
 import {
@@ -42,6 +44,15 @@ function outageOfBackend(v: View, node: BeNode): string | null {
   return replicasAway(replicas) === 0 && !drainedEmpty(node) ? dataOn([node], replicas) : null;
 }
 
+/** A BE stays down until the rest of its data is copied, which takes much longer than a restart. */
+function outageOfMove(
+  { world: { single_replica_tables: tables = [] } }: View,
+  { service, machine }: Node,
+): string | null {
+  const moves = tables.length > 0 && service.kind === 'be' && movesOf(service, machine).length > 0;
+  return moves ? `tables with one replica, while its data moves: ${someNames(tables, 3)}` : null;
+}
+
 /**
  * Nodes that run on as they are, because their restart causes an outage that cluster.yaml does not allow, each with that
  * outage.
@@ -50,7 +61,7 @@ export const heldByOutage = memoize((v: View): ReadonlyMap<Node, string> => {
   const held = new Map<Node, string>();
   if (v.desired.allow_outage || v.rows === null) return held;
   for (const node of [...v.frontends, ...v.backends]) {
-    const outage = down(node) ? null : outageOf(v, node);
+    const outage = down(node) ? null : (outageOf(v, node) ?? outageOfMove(v, node));
     if (outage !== null) held.set(node, outage);
   }
   return held;
@@ -63,10 +74,14 @@ export const withOutage =
     const waiting = nodes.flatMap(node => {
       const outage = heldByOutage(v).get(node);
       const what = `Restarting ${node.service.name} on ${node.host.address} causes an outage of ${outage}.`;
-      return outage === undefined ? [] : [problemAt(node, 'E_OUTAGE', what, OUTAGE_HINT)];
+      const hint = outage === outageOfMove(v, node) ? MOVE_HINT : OUTAGE_HINT;
+      return outage === undefined ? [] : [problemAt(node, 'E_OUTAGE', what, hint)];
     });
     return waiting.length === 0 ? null : later(waiting);
   };
+
+const MOVE_HINT =
+  'Write `allow_outage: true` into cluster.yaml if that is acceptable now, or give these tables more replicas first.';
 
 export const OUTAGE_HINT =
   'Write `allow_outage: true` into cluster.yaml if that is acceptable now, or add machines first.';

@@ -5,6 +5,7 @@ import { type Condition, judge, problemsOf, type Task } from '../conditions/cond
 import { CONDITIONS } from '../conditions/conditions.ts';
 import { ENGINE } from '../conditions/docker.ts';
 import type { Problem } from '../error.ts';
+import { broughtFolders } from '../world/data-moves.ts';
 import { majority } from '../world/gates.ts';
 import { memoize } from '../world/memoize.ts';
 import { lacksRoot } from '../world/not-root.ts';
@@ -87,10 +88,17 @@ export function unsafe(v: View): Problem[] {
     ...emptyByAnotherName(v, chosen),
     ...unclearAddresses(v),
     ...lostStorage(v, v.backends),
-    ...(v.request.intent === 'restart' ? v.backends.filter(node => node.selected && runsWithoutData(node)) : []).map(
-      dataMissing,
-    ),
+    ...startsWithoutData(v).map(dataMissing),
   ];
+}
+
+/** Returns the chosen nodes whose containers a repair would start with an empty data folder. */
+function startsWithoutData({ request: { intent }, frontends, backends }: View): Node[] {
+  const starts = intent === 'start' || intent === 'restart' || intent === 'reboot';
+  return [...frontends, ...backends].filter(
+    node =>
+      node.selected && ((starts && broughtFolders(node).length > 0) || (intent === 'restart' && runsWithoutData(node))),
+  );
 }
 
 /** Returns what a machine lacks for that which is about to happen there, in the words of `doctor`. */

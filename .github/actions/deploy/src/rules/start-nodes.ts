@@ -1,4 +1,4 @@
-import { awaitsCopy } from '../world/data-moves.ts';
+import { awaitsCopy, broughtFolders } from '../world/data-moves.ts';
 import type { Gate } from '../world/gates.ts';
 import type { Node, View } from '../world/situation.ts';
 import {
@@ -53,10 +53,13 @@ export const startAsBefore = (v: View, node: Node, gates: readonly Gate[]): Step
     ? []
     : [step(node, 'start', whyDown(node), [asBefore(node)], gates)];
 
-export const whyDown = (node: Node): string =>
-  keptRunning(node)
+export function whyDown(node: Node): string {
+  const brought = broughtFolders(node);
+  if (brought.length > 0) return `its data is in ${brought.join(' and ')} already`;
+  return keptRunning(node)
     ? 'it does not answer, and its files differ'
     : `its container is ${node.container?.state ?? 'missing'}`;
+}
 
 /** Refuses: the node has lost the container with the old release, and may not start with the new one yet. */
 export const awaitsRelease = (v: View, node: Node): Next =>

@@ -3,7 +3,7 @@ import { wayBackAdvice } from '#compiler/releases/advice.ts';
 import { compareReleases, seriesOf } from '#compiler/releases/order.ts';
 import { detour } from '#compiler/releases/path.ts';
 import type { Problem } from '../error.ts';
-import { movesOf } from '../world/data-moves.ts';
+import { broughtFolders, movesOf } from '../world/data-moves.ts';
 import { memoize } from '../world/memoize.ts';
 import type { Operation } from '../world/operation.ts';
 import type { FeNode, Node, View } from '../world/situation.ts';
@@ -204,7 +204,9 @@ function alsoWanted(v: View): { readonly host: string; readonly does: string }[]
     v.rows === null ? node.machine === null || node.container !== null : node.row !== null,
   );
   const turned = v.frontends.filter(roleDiffers);
-  const moving = [...v.frontends, ...v.backends].filter(node => movesOf(node.service, node.machine).length > 0);
+  const moving = [...v.frontends, ...v.backends].filter(
+    node => movesOf(node.service, node.machine).length + broughtFolders(node).length > 0,
+  );
   const says = (nodes: readonly Node[], does: string) =>
     nodes.map(node => ({ host: node.host.address, does: `${node.key} ${does}` }));
   if (v.rows === null) return says(leaving, 'is to leave');

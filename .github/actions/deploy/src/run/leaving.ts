@@ -1,10 +1,12 @@
-import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { leavingHosts } from '../repository/leaving-hosts.ts';
 import { oldLocations } from '../repository/old-locations.ts';
 import { oneWay } from '../repository/one-way.ts';
 import { settingsToChange } from '../repository/settings-to-change.ts';
+import { movesOf } from '../world/data-moves.ts';
 import { hasMoved } from '../world/moved-machines.ts';
 import { servicesOf } from '../world/place.ts';
+import { lookAt } from '../world/situation.ts';
 import type { World } from '../world/world.ts';
 import { cameBack, UNSEEN } from './came-back.ts';
 import type { Machines } from './fleet.ts';
@@ -21,15 +23,19 @@ export async function withLeaving(
 ): Promise<{ readonly world: World; readonly notes: readonly string[] }> {
   const { desired, generated } = options;
   const { cluster } = desired;
-  const [known, back, old_locations, one_way] = await Promise.all([
+  const [known, back, old_locations, one_way, thin] = await Promise.all([
     leavingHosts(generated, cluster, seen),
     cameBack(options, seen),
     oldLocations(generated, cluster, seen),
     oneWay(generated, cluster, seen, names => machines.live.beSettings(names)),
+    singleReplicas(cluster, machines, seen),
   ]);
   const returned = back.filter(({ address }) => known.every(host => host.address !== address));
   const leaving = [...known, ...returned];
-  const world = await machines.follow({ ...seen, ...settingsToChange(desired, seen), old_locations, one_way }, leaving);
+  const world = await machines.follow(
+    { ...seen, ...settingsToChange(desired, seen), old_locations, one_way, ...thin },
+    leaving,
+  );
   const notes = world.leaving.flatMap(host => {
     const { address } = host;
     const answer = world.hosts[address];
@@ -40,6 +46,17 @@ export async function withLeaving(
     ];
   });
   return { world, notes: [...notes, ...returned.map(runsAgain)] };
+}
+
+/** The question is about every table, so it is asked only if the answer can keep data from moving. */
+async function singleReplicas(
+  desired: ClusterJson,
+  machines: Machines,
+  seen: World,
+): Promise<Pick<World, 'single_replica_tables'>> {
+  const moves = lookAt(desired, seen).backends.some(({ service, machine }) => movesOf(service, machine).length > 0);
+  const thin = moves && !desired.allow_outage && isLed(seen) ? await machines.live.thinTables(seen) : null;
+  return thin?.known === true ? { single_replica_tables: thin.value.one_replica } : {};
 }
 
 const removal = (host: CompiledHost): string =>

@@ -26,8 +26,17 @@ export function movesOf(service: FeService | BeService, machine: HostWorld | nul
   const mounts = mountsOf(service, machine);
   return dataOf(service).flatMap(({ container, host: to }) => {
     const from = mounts === undefined ? copyAt(machine, to)?.from : mounts[container];
-    return from === undefined || from === to ? [] : [{ from, to }];
+    return from === undefined || from === to || machine.brought?.includes(to) === true ? [] : [{ from, to }];
   });
+}
+
+/** Returns the new folders into which a person has moved the data of the node, and which its container does not mount yet. */
+export function broughtFolders({ service, machine }: Pick<Node, 'service' | 'machine'>): readonly string[] {
+  if (machine?.brought === undefined) return [];
+  const mounts = mountsOf(service, machine);
+  return dataOf(service).flatMap(({ container, host: to }) =>
+    machine.brought?.includes(to) === true && mounts?.[container] !== to ? [to] : [],
+  );
 }
 
 /** Returns the copies that the container mounts, and whose old folders still have their names. */

@@ -28,6 +28,8 @@ export interface World {
   readonly live_changes?: Readonly<Record<string, LiveChange>>;
   /** By node key: nodes that are to get another share of their machine's memory. */
   readonly memory_changes?: Readonly<Record<string, MemoryChange>>;
+  /** Tables with one replica, as `database.table`. Observed only if the data of a BE is to move. */
+  readonly single_replica_tables?: readonly string[];
   /** Settings with which BEs have written data that the declared release cannot read. */
   readonly one_way?: readonly string[];
   /** Whether the node itself answers (FE: SQL on its own query_port; BE: GET /api/health), by `address/service`. */
@@ -134,6 +136,8 @@ export interface HostWorld {
   readonly copies?: readonly DataCopy[];
   /** New data folders of cluster.yaml in which something else lies; absent if there are none. */
   readonly taken?: readonly string[];
+  /** New data folders of cluster.yaml that hold the data of their node, while the old ones are empty; else absent. */
+  readonly brought?: readonly string[];
   /** deploy_dir and data folders without data, if /etc/fstab has a disk for them that is not mounted; else absent. */
   readonly unmounted?: readonly string[];
   /** StarRocks that this tool did not start: containers of other projects and plain processes. */
