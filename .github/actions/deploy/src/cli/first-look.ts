@@ -12,6 +12,12 @@ import { ownKeys } from './own-keys.ts';
 /** A machine that is off must not keep a person waiting who only wants to begin. */
 export const LOOK_SECONDS = 8;
 
+interface OwnSsh {
+  readonly hostname: string;
+  readonly user: string;
+  readonly port: number;
+}
+
 export interface FirstLook {
   /** A user who can log in to every machine that answered; null if none was found. */
   readonly user: string | null;
@@ -19,11 +25,15 @@ export interface FirstLook {
   readonly machines: ReadonlyMap<string, NewMachine>;
 }
 
-/** Returns how the person's own `ssh` would log in: what ~/.ssh/config says, or its defaults. */
-export async function ownSsh(host: string): Promise<{ readonly user: string; readonly port: number }> {
+/**
+ * Returns where and how the person's own `ssh` would log in: what ~/.ssh/config says, or its defaults.
+ * @param host as the person calls it, because that file knows a machine by its alias and not by its address
+ */
+export async function ownSsh(host: string): Promise<OwnSsh> {
   // It only prints the settings.
   const settings = (await $({ nothrow: true, quiet: true })`ssh -G -- ${host}`).stdout;
   return {
+    hostname: /^hostname (\S+)$/m.exec(settings)?.[1] ?? host,
     user: /^user (\S+)$/m.exec(settings)?.[1] ?? userInfo().username,
     port: Number(/^port (\d+)$/m.exec(settings)?.[1] ?? 22),
   };

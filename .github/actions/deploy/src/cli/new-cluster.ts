@@ -1,5 +1,6 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
+import { userInfo } from 'node:os';
 import { basename, resolve } from 'node:path';
 import { shortIpv6 } from '#compiler/contract/address.ts';
 import { plural } from '#compiler/diagnostics/counted.ts';
@@ -41,15 +42,17 @@ const DATA = '/opt/starrocks-ha';
 export async function newCluster(options: NewClusterOptions, folder: string): Promise<Described> {
   const name =
     options.name ?? (nameFrom(folder) || (await needed('Name of the cluster, such as analytics: ', '--name')));
-  const hosts = await addresses(options.hosts);
+  const { typed, hosts } = await addresses(options.hosts);
   const common = { name, hosts, version: options.version ?? RECOMMENDED };
   const { sshUser, data } = options;
   if (!canAsk() || (sshUser !== undefined && data !== undefined))
     return { cluster: { ...common, ...access(sshUser ?? 'root'), ...folderOf(data ?? DATA) }, hostKeys: [] };
-  const ssh = await ownSsh(hosts[0] ?? '');
+  const ssh = await ownSsh(typed[0] ?? '');
+  // Without a line for the machine, `ssh` takes the person's own name.
+  const likely = ssh.user === userInfo().username ? 'root' : ssh.user;
   const hostKeys = await keysOf(hosts, ssh.port);
   let seen = await firstLook(hostKeys, sshUser === undefined ? [...new Set(['root', ssh.user])] : [sshUser]);
-  const user = sshUser ?? (await proposed('SSH user', '--ssh-user', seen.user ?? 'root'));
+  const user = sshUser ?? (await proposed('SSH user', '--ssh-user', seen.user ?? likely));
   if (user !== seen.user) seen = await firstLook(hostKeys, [user]);
   tellAccess(user, hosts, seen);
   const port = ssh.port === 22 ? {} : { port: ssh.port };
@@ -81,23 +84,28 @@ async function proposed(question: string, option: string, proposal: string): Pro
 }
 
 /** A person may type names, and is asked again for what is no address. */
-async function addresses(given: string | undefined): Promise<string[]> {
-  if (given !== undefined) return listedIn(given).map(one => shortIpv6(one) ?? one);
+async function addresses(given: string | undefined): Promise<{ readonly typed: string[]; readonly hosts: string[] }> {
+  if (given !== undefined) return { typed: listedIn(given), hosts: listedIn(given).map(one => shortIpv6(one) ?? one) };
   for (;;) {
     const typed = listedIn(await needed('Addresses of its machines, the founding one first: ', '--hosts'));
     const found = await Promise.all(typed.map(addressOf));
     const unknown = typed.filter((_, at) => found[at] === null);
-    if (unknown.length === 0) return found.flatMap(address => address ?? []);
+    if (unknown.length === 0) return { typed, hosts: found.flatMap(address => address ?? []) };
     say(`${unknown.join(', ')}: no IPv4 address was found.`);
   }
 }
 
 async function addressOf(name: string): Promise<string | null> {
   if (isIP(name) !== 0) return shortIpv6(name) ?? name;
+  const { hostname } = await ownSsh(name);
+  const address = isIP(hostname) === 0 ? await lookUp(hostname) : (shortIpv6(hostname) ?? hostname);
+  if (address !== null) say(`${name} is ${address}.`);
+  return address;
+}
+
+async function lookUp(name: string): Promise<string | null> {
   const found = await lookup(name, { family: 4 }).catch(() => null);
-  if (found === null || found.address.startsWith('127.')) return null;
-  say(`${name} is ${found.address}.`);
-  return found.address;
+  return found === null || found.address.startsWith('127.') ? null : found.address;
 }
 
 /** Returns the host keys that the person agrees to; a machine that shows none is named. */

@@ -1,0 +1,38 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir, userInfo } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { newCluster } from '#deploy/cli/new-cluster.ts';
+import { atTerminal } from './terminal.ts';
+
+const terminal = atTerminal({ question: /: $/ });
+
+/** `ssh -G` of a person whose ~/.ssh/config knows db-1 and db-2. Nothing listens at their addresses. */
+const SSH = `#!/bin/sh
+case $3 in
+  db-[12]) printf 'user deploy\\nhostname 127.0.94.%s\\nport 2222\\n' "\${3#db-}" ;;
+  *) printf 'user ${userInfo().username}\\nhostname %s\\nport 22\\n' "$3" ;;
+esac
+`;
+
+let folder: string;
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-ssh-'));
+  writeFileSync(join(folder, 'ssh'), SSH, { mode: 0o755 });
+  vi.stubEnv('PATH', `${folder}${delimiter}${process.env['PATH']}`);
+  vi.stubEnv('HOME', folder);
+  vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+it('`init` takes the address, the user and the port of an alias from ~/.ssh/config', async () => {
+  terminal.answers.push('db-1, db-2', '', '');
+  const { cluster } = await newCluster({ data: '/data/sr' }, 'analytics');
+  expect(cluster).toMatchObject({ hosts: ['127.0.94.1', '127.0.94.2'], ssh: { user: 'deploy', port: 2222 } });
+});
+
+it('`init` proposes root, and not the own user of a person whose file says nothing of the machine', async () => {
+  terminal.answers.push('127.0.94.3', '');
+  const { cluster } = await newCluster({ data: '/data/sr' }, 'analytics');
+  expect([cluster.hosts, cluster.ssh]).toEqual([['127.0.94.3'], undefined]);
+});
