@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -41,6 +41,15 @@ function start(args: readonly string[], env: Readonly<Record<string, string>> = 
     env: { PATH: process.env['PATH'], HOME: home, ...env },
   });
 }
+
+it('`trust` does not say that all machines have a key while cluster.yaml has one that is not compiled', () => {
+  const file = join(project.folder, 'cluster.yaml');
+  writeFileSync(file, readFileSync(file, 'utf8').replace('127.0.0.243', '127.0.0.243, 127.0.0.244'));
+  const { status, stderr } = spawnSync(process.execPath, [...program(), 'trust'], {
+    ...{ cwd: project.folder, encoding: 'utf8', env: { PATH: process.env['PATH'], HOME: home } },
+  });
+  expect([status, stderr]).toEqual([1, expect.stringMatching(/^E_STALE_GENERATED [\s\S]*npm run compile/)]);
+});
 
 describe('standard output', () => {
   it.each(['status', 'drift', 'history', 'doctor'])(

@@ -280,10 +280,17 @@ program
   .command('trust')
   .description("learn the machines' host keys, after a look at their fingerprints")
   .option(...GENERATED)
+  .option(...CLUSTER)
   .option('--known-hosts <file>', 'where they are written', KNOWN_HOSTS)
   .option('--identity <file>', 'private key for bastions; default: as for every other command')
   .option('--yes', 'do not ask, because you have compared the fingerprints')
-  .action((options: TrustOptions) => finish(trust(options)));
+  .action((options: TrustOptions & { readonly cluster: string }, command: Command) => {
+    // A folder that is named alone need not belong to the cluster.yaml here.
+    const isTyped = (name: string): boolean => command.getOptionValueSource(name) === 'cli';
+    return finish(
+      trust(isTyped('generated') && !isTyped('cluster') ? options : { ...options, freshFor: options.cluster }),
+    );
+  });
 
 program
   .command('ports')

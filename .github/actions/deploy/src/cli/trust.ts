@@ -1,6 +1,8 @@
+import { existsSync } from 'node:fs';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { nameOf, type SshPlace, withoutKey } from '../diagnose/host-keys.ts';
 import { readDesired } from '../repository/desired.ts';
+import { checkFreshness } from '../repository/freshness.ts';
 import { readKnownHosts } from '../repository/known-hosts-file.ts';
 import { type Connection, type ConnectOptions, reachThroughBastion } from '../ssh/connect.ts';
 import { counting } from '../ssh/counters.ts';
@@ -12,6 +14,8 @@ import { ownKeys } from './own-keys.ts';
 
 export interface TrustOptions {
   readonly generated: string;
+  /** The cluster file that `generated` must be compiled from, if it is there. */
+  readonly freshFor?: string;
   readonly knownHosts: string;
   /** Only bastions are logged in to. */
   readonly identity?: string;
@@ -21,6 +25,8 @@ export interface TrustOptions {
 
 /** Asks each machine whose key nobody knows for it, shows the fingerprints, and writes them after a yes. */
 export async function trust(options: TrustOptions): Promise<number> {
+  const { freshFor } = options;
+  if (freshFor !== undefined && existsSync(freshFor)) await checkFreshness(freshFor, options.generated);
   const { cluster } = await readDesired(options.generated);
   const direct = withoutKey(cluster, await readKnownHosts(options.knownHosts)).filter(({ behind }) => behind === null);
   const first = await learn(direct, options, place => fetchHostKey(place, cluster.timeouts.ssh));
