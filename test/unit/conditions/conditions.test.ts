@@ -217,6 +217,15 @@ describe('packages are named as the distribution of the machine names them', () 
     else expect(line).toContain(command);
   });
 
+  it.each(['amzn fedora 2023', 'ol fedora 9.5', 'sles suse 15.6'])(
+    '%s: says that a person must install Docker',
+    system => {
+      const todo = (of: string) => checksOf({ system: of }, bare).find(one => one.check === 'Docker Engine')?.mend;
+      expect(todo(system)).toMatch(/by hand: `doctor --fix` does that only on .*Ubuntu.* https:/);
+      expect(todo('')).not.toContain('by hand');
+    },
+  );
+
   it('a Docker with settings of its own keeps them', () => {
     expect(mend('debian 13', bare, 'Docker Engine')).toContain('/etc/docker/daemon.json');
     expect(mend('debian 13', bare, 'Docker Engine', { docker_conf: 'own' })).not.toContain('daemon.json');

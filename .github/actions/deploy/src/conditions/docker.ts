@@ -3,7 +3,7 @@ import { containersOf } from '../world/place.ts';
 import { asking, type Condition, count, type Examined } from './condition.ts';
 import { gb } from './disks.ts';
 import { type Change, commandOf, type Fix, run, safeFix } from './fix.ts';
-import { FROM_DOCKER, install, installCompose, installDocker, START_DOCKER } from './packages.ts';
+import { FROM_DOCKER, install, installCompose, installDocker, START_DOCKER, whereElse } from './packages.ts';
 
 const where = (changes: readonly Change[]): string => (changes.length === 0 ? `: ${FROM_DOCKER}` : '');
 
@@ -22,7 +22,8 @@ function repairDocker(examined: Examined): Fix {
   if (!isFree && !/podman/.test(docker.reason)) return safeFix('Start Docker, also at each boot', [START_DOCKER]);
   const { from, changes } = isFree ? installDocker(examined) : { from: '', changes: [] };
   const outlive = changes.length > 0 && examined.answer?.machine['docker_conf'] === 'none' ? LIVE_RESTORE : [];
-  return safeFix(`Install Docker Engine and the Compose plugin (v2)${from}${where(changes)}`, [...outlive, ...changes]);
+  const how = isFree && changes.length === 0 ? whereElse(examined) : `${from}${where(changes)}`;
+  return safeFix(`Install Docker Engine and the Compose plugin (v2)${how}`, [...outlive, ...changes]);
 }
 
 /** Only for a Docker without settings of its own: a program cannot know what those are for. */

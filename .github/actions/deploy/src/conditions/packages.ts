@@ -79,6 +79,12 @@ export function installDocker(examined: Examined): { readonly from: string; read
   };
 }
 
+/** Ends the advice to install Docker where `installDocker` has no changes. */
+export const whereElse = (examined: Examined): string =>
+  systemOf(examined) === ''
+    ? `: ${FROM_DOCKER}`
+    : ` by hand: \`doctor --fix\` does that only on Debian from 11 on, Ubuntu, Fedora, RHEL, CentOS, Rocky Linux and AlmaLinux. Take the packages of the distribution, or follow ${FROM_DOCKER}`;
+
 /** Packages of a distribution and of Docker do not mix, so the plugin must come from where the engine came. */
 export function installCompose(examined: Examined): Change[] {
   const engine = factOf(examined, 'docker_package');
