@@ -114,7 +114,9 @@ export const lostStorage = (v: View, nodes: readonly BeNode[]): Problem[] =>
   nodes.filter(storageIsLost).map(node => {
     const { host, service, machine, key } = node;
     const id = machine?.be[service.name]?.member;
-    const why = v.rows === null ? null : holds({ kind: 'replaced-elsewhere', node: key }, v);
+    // The leader shows a BE alive for some seconds after its stop.
+    const why =
+      v.rows === null || node.row?.alive === true ? null : holds({ kind: 'replaced-elsewhere', node: key }, v);
     return problemAt(
       node,
       'E_STORAGE_LOST',

@@ -13,6 +13,8 @@ export function limitMemory(v: View): Next | null {
   const steps = [...v.frontends, ...v.backends].flatMap((node): Step[] => {
     const change = v.world.memory_changes?.[node.key];
     if (change === undefined || !stale(node) || !running(node) || awaitsMemory(v, node)) return [];
+    // `docker update` cannot take a limit away.
+    if (change.after === 0) return [];
     const { digest } = node.service;
     if (node.container?.digest !== change.from || node.container?.declines === digest) return [];
     return [

@@ -103,7 +103,7 @@ export function whatDiffers({ world }: View, { key, host, service, machine, cont
   const forced = reasonsToRestart(service.name);
   if (forced.length > 0) return `${forced.join(', ')}${without}`;
   const memory = world.memory_changes?.[key];
-  if (own.length === 0) return `${memory === undefined ? 'its definition differs' : limitText(memory)}${without}`;
+  if (own.length === 0) return `${memory?.from === undefined ? 'its definition differs' : limitText(memory)}${without}`;
   return `${own.join(', ')} ${own.length === 1 ? 'differs' : 'differ'}${without}`;
 }
 

@@ -53,9 +53,8 @@ export function memoryChanges(
       texts.set('.env', env.replace(lineOf(service), `${variableOf(service)}=${limit}`));
       return standsFor(one, textsInFolder(host, name, texts, shared), version, known.get(`${address} ${name}`) ?? []);
     };
-    // `docker update` cannot take a limit away.
-    const isLive = keepsShare && after > 0 && isOf(from, before) && isOf(digest, after);
-    found[key] = { before, after, ...(isLive && { from }) };
+    const isAll = keepsShare && isOf(from, before) && isOf(digest, after);
+    found[key] = { before, after, ...(isAll && { from }) };
   }
   return found;
 }

@@ -54,7 +54,7 @@ export interface MemoryChange {
   /** The limit of the container now and as declared, in bytes; 0 for none. Equal if only the heap or `mem_limit` changes. */
   readonly before: number;
   readonly after: number;
-  /** Digest of the container that needs this limit and nothing else; absent if it needs a restart. */
+  /** Digest of the container that needs this limit and nothing else; absent if more differs. */
   readonly from?: string;
 }
 
