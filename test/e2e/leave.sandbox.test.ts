@@ -80,6 +80,7 @@ describe('a cluster of five machines', () => {
   });
 
   it('tells of a drain that takes longer than the run, as drift does, and cancels it when the machine stays', async () => {
+    const before = await cluster.containers();
     declare([0, 1, 2, 3], { be: 'none' }, 1);
     // Nothing moves while the other BEs accept no tablets.
     await setTablets(0);
@@ -89,13 +90,12 @@ describe('a cluster of five machines', () => {
       [{ kind: 'draining', severity: 'warning', node: `${host(3).address}:9050` }],
     ]);
     expect((await cluster.run('drift')).outcome).toBe('draining');
-    const before = await cluster.containers();
     declare([0, 1, 2, 3]);
     const back = await cluster.deploy();
     expect(titlesOf(back)).toContain(`cancel the drain of starrocks-be on ${host(3).address}`);
     expect(back.outcome).toBe('changed');
-    // Its FE has less memory again, because a BE stays beside it.
-    expect(await cluster.touchedSince(before)).toEqual([`${host(3).address} starrocks-fe`]);
+    // Its FE was to get the memory of the BE only after the drain.
+    expect(await cluster.touchedSince(before)).toEqual([]);
     await setTablets(10_000);
   });
 
