@@ -221,6 +221,23 @@ describe('a BE with three disks', () => {
     await expect.poll(() => readFileSync(at(0, 'state/be/member'), 'utf8').trim().split('\n')).toHaveLength(4);
   });
 
+  it('is an error on every page if one is emptied while it runs, and a deploy stops it first', async () => {
+    rmSync(disk(3), { recursive: true });
+    mkdirSync(disk(3));
+    const node = `${host(0).address}/starrocks-be`;
+    const findings = [{ kind: 'data-lost', severity: 'error', node }];
+    expect(await cluster.run('status')).toMatchObject({ outcome: 'failed', findings });
+    expect(await cluster.run('drift')).toMatchObject({ outcome: 'differs', findings });
+    expect((await cluster.run('diagnose')).diagnoses[0]).toMatchObject({ node, code: 'D_DATA_LOST' });
+    expect(titlesOf(await cluster.deploy())).toEqual([
+      `stop starrocks-be on ${host(0).address}`,
+      `give up the lost data of starrocks-be on ${host(0).address}`,
+      `start starrocks-be on ${host(0).address}`,
+    ]);
+    await expect.poll(tablets, { timeout: 60_000 }).toEqual(whole);
+    await expect.poll(() => readFileSync(at(0, 'state/be/member'), 'utf8').trim().split('\n')).toHaveLength(4);
+  });
+
   it('starts without any of them only if cluster.yaml says that the data is lost', async () => {
     await lose(...disks);
     expect((await cluster.run('deploy')).problems.map(({ code }) => code)).toEqual(['E_STORAGE_LOST']);

@@ -3,7 +3,7 @@ import { diagnose } from '#deploy/diagnose/diagnose.ts';
 import { makePlan, unfold } from '#deploy/plan/plan.ts';
 import { explore } from '#deploy/prove/explore.ts';
 import { violations } from '#deploy/prove/invariants.ts';
-import { lostData } from '#deploy/verify/lost-data.ts';
+import { verify } from '#deploy/verify/verify.ts';
 import { failures } from '#deploy/world/step.ts';
 import { known, unknown, type World } from '#deploy/world/world.ts';
 import {
@@ -148,7 +148,7 @@ describe('a BE that runs on after it has lost a disk', () => {
     ['all disks', unnoticed(deployed(four), '10.0.0.2', ALL)],
     ['one disk, while no FE leads', { ...world, cluster: unknown('no FE answers') }],
   ])('is an error without %s', (_, met) => {
-    expect(lostData(four, met)).toContainEqual(
+    expect(verify(four, null, met, new Set())).toContainEqual(
       expect.objectContaining({
         kind: 'data-lost',
         severity: 'error',
@@ -158,8 +158,10 @@ describe('a BE that runs on after it has lost a disk', () => {
     );
   });
 
-  it('is diagnosed', () => {
-    expect(diagnose(four, world, new Map())).toMatchObject([{ node: '10.0.0.2/starrocks-be' }]);
+  it.each([world, { ...world, cluster: unknown('no FE answers') }])('is diagnosed, also without a leader (%#)', met => {
+    expect(diagnose(four, met, new Map()).filter(({ node }) => node.endsWith('be'))).toMatchObject([
+      { node: '10.0.0.2/starrocks-be', code: 'D_DATA_LOST' },
+    ]);
   });
 
   it.each([
@@ -167,7 +169,11 @@ describe('a BE that runs on after it has lost a disk', () => {
     ['a first start', { storage: 'empty', cluster_id: null, member: null }],
   ] as const)('is not confused with %s that is still empty', (_, data) => {
     const met = withMachine(deployed(four), '10.0.0.2', machine => ({ ...machine, be: { 'starrocks-be': data } }));
-    expect([lostData(four, met), diagnose(four, met, new Map()), story(four, met)]).toEqual([[], [], []]);
+    expect([verify(four, null, met, new Set()), diagnose(four, met, new Map()), story(four, met)]).toEqual([
+      [],
+      [],
+      [],
+    ]);
   });
 
   it('stops before all other work, even before uploads', () => {

@@ -7,7 +7,7 @@ import { AVX2, MEMORY } from '../conditions/hardware.ts';
 import { REVERSE_LOOKUP } from '../conditions/network.ts';
 import { PORTS } from '../conditions/ports.ts';
 import { REACHES } from '../conditions/ways.ts';
-import { running } from '../world/situation.ts';
+import { lostFolders, missesData, running, runsWithoutData } from '../world/situation.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import { type Evidence, examinedOf } from './evidence.ts';
 import {
@@ -54,6 +54,8 @@ const without = (condition: Condition, code: Cause['code'], recognise: Sign, cau
     return examined === null ? 'Run `npm run doctor`.' : fixText(fixOf(condition, examined));
   },
 });
+
+const emptyFolders: Sign = ({ node }) => (missesData(node) ? `${lostFolders(node).join(' and ')} is empty` : null);
 
 const NO_IMAGE = /manifest unknown|pull access denied|no such image/i;
 const NO_LIMITS = /error setting rlimit/i;
@@ -203,7 +205,16 @@ export const causes: readonly Cause[] = [
   },
   {
     code: 'D_DATA_LOST',
-    recognise: whileWaiting(/NOT STARTED: .*Is its disk mounted\?/),
+    recognise: evidence => (runsWithoutData(evidence.node) ? emptyFolders(evidence) : null),
+    cause: 'It runs without the data that it had in a folder, so queries that read there may fail.',
+    todo: 'If a disk is not mounted, mount it. Otherwise deploy now: that stops the BE first.',
+  },
+  {
+    code: 'D_DATA_LOST',
+    recognise: evidence =>
+      runsWithoutData(evidence.node)
+        ? null
+        : either(whileWaiting(/NOT STARTED: .*Is its disk mounted\?/), emptyFolders)(evidence),
     cause: 'It was part of this cluster, but a data folder of it is empty now.',
     todo: 'If a disk is not mounted, mount it and restart the container. If the data is lost for good, deploy: the node starts without that data where the other nodes have it, and otherwise the deploy says what to do.',
   },
@@ -267,7 +278,7 @@ export const causes: readonly Cause[] = [
     code: 'D_OLD_ADDRESS',
     recognise: only('fe', inLog(/Conflicting hostnames for replica id/)),
     cause: 'Its metadata is that of an FE with another address.',
-    todo: 'If the machine has a new address, deploy: the FE joins again under that one.',
+    todo: 'If the machine has a new address, deploy: the FE joins again under that one, or the deploy says what to do if no other FE can lead.',
   },
   {
     code: 'D_NODE_TYPE',

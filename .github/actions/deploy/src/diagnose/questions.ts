@@ -3,7 +3,7 @@ import { beName } from '#compiler/emit/service-folders.ts';
 import { type Way, waysBetween, waysTo } from '../conditions/ways.ts';
 import type { Question } from '../machine/probe.ts';
 import { containersOf } from '../world/place.ts';
-import { lookAt, type Node, UNTOUCHED, up, type View } from '../world/situation.ts';
+import { lookAt, missesData, type Node, UNTOUCHED, up, type View } from '../world/situation.ts';
 import type { World } from '../world/world.ts';
 
 /** Returns the unhealthy nodes, except those on machines in maintenance. */
@@ -13,7 +13,7 @@ export const unhealthy = (v: View): Node[] =>
   );
 
 /** While no FE leads, no row says that a BE is well, but it says so itself. */
-const isWellAlone = ({ service, answers }: Node): boolean => service.kind === 'be' && answers === true;
+const isWellAlone = (node: Node): boolean => node.service.kind === 'be' && node.answers === true && !missesData(node);
 
 /**
  * StarRocks' own log files survive the container. The container's log has the lines of fe.log and all lines of a BE.

@@ -27,7 +27,7 @@ export function feEntry(source: EntrySource): Partial<HostEntry> {
   const usual = (machine.backends.length > 0 ? heapBesideBe : heapAlone) / 2 ** 20;
   return {
     ...(machine.frontend.role === 'OBSERVER' ? { fe: 'observer' } : {}),
-    ...(node === undefined ? {} : metadata(node, who, note)),
+    ...(node === undefined ? {} : metadata(node, who, source)),
     ...(jvm === null || jvm.heap === usual ? {} : { resources: { fe_heap: `${jvm.heap}M` } }),
     ...(conf === null ? {} : { fe_conf: conf }),
     ...(jvm === null || jvm.options === '' ? {} : { fe_java_options: jvm.options }),
@@ -72,7 +72,8 @@ function toldSettings(running: readonly [string, string][], { release, note }: E
   );
 }
 
-function metadata({ meta, container }: RunningNode, who: string, note: EntrySource['note']): Partial<HostEntry> {
+function metadata({ meta, container }: RunningNode, who: string, source: EntrySource): Partial<HostEntry> {
+  const { note } = source;
   if (meta === null) return {};
   const path = onMachine(meta.path, container);
   if (path === null) {
@@ -81,5 +82,19 @@ function metadata({ meta, container }: RunningNode, who: string, note: EntrySour
   }
   const folder = path.endsWith(META) ? path.slice(0, -META.length) : '';
   if (folder === DEPLOY_DIR) return {};
-  return folder === '' ? { folders: { fe_meta: path } } : { deploy_dir: folder };
+  return folder === '' || isInTheWayOfData(folder, source) ? { folders: { fe_meta: path } } : { deploy_dir: folder };
+}
+
+/** Whether a BE stores data in a part of this folder where `deploy_dir` allows none. */
+function isInTheWayOfData(folder: string, { machine, cluster, seen }: EntrySource): boolean {
+  const paths = machine.backends.flatMap(({ id }) => {
+    const disks = cluster.disks[id];
+    return disks?.known === true ? disks.value.map(({ path }) => path) : [];
+  });
+  return (seen?.nodes ?? [])
+    .filter(({ kind }) => kind === 'be')
+    .flatMap(({ container }) => paths.flatMap(path => onMachine(path, container) ?? []))
+    .some(
+      path => path.startsWith(`${folder}/`) && (machine.backends.length > 1 || !path.startsWith(`${folder}/data/be/`)),
+    );
 }

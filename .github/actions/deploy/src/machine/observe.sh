@@ -285,9 +285,15 @@ read_only() {
 
 is_bare() { [ -z "$(find "$1" -mindepth 1 -maxdepth 1 ! -name lost+found -print -quit 2>/dev/null)" ]; }
 
+# was_brought OLD NEW: succeeds if a person has moved the data into a folder that no container mounts
+was_brought() {
+  case $mounted in *" $2$line_end"*) return 1 ;; esac
+  { [ -s "$2/cluster_id" ] || [ -s "$2/image/VERSION" ]; } && is_bare "$1"
+}
+
 # lies SERVICE NAME FOLDER: sets `lies` to where this data is: in the folder that the container mounts, or else in the one
 # from which FOLDER gets a copy, as long as that is not whole
-copies='' taken=''
+copies='' taken='' brought=''
 lies() {
   lies=$3 whole=yes
   if [ -r "$3/.starrocks-ha-copy" ]; then
@@ -298,7 +304,8 @@ lies() {
   case $mounted in
     *"$line_end$1 $2 "*)
       lies=${mounted#*"$line_end$1 $2 "} lies=${lies%%"$line_end"*}
-      [ "$lies" = "$3" ] || [ -r "$3/.starrocks-ha-copy" ] || is_bare "$3" || taken=$taken$3$line_end
+      if [ "$lies" = "$3" ] || [ -r "$3/.starrocks-ha-copy" ] || is_bare "$3"; then return; fi
+      if was_brought "$lies" "$3"; then lies=$3 brought=$brought$3$line_end; else taken=$taken$3$line_end; fi
       ;;
     *) [ -n "$whole" ] || { lies=${text#*from } lies=${lies%%"$line_end"*}; } ;;
   esac
@@ -361,6 +368,7 @@ done)
 [ -z "$told" ] || fact vacant "$told"
 [ -z "$copies" ] || fact copies "$copies"
 [ -z "$taken" ] || fact taken "$taken"
+[ -z "$brought" ] || fact brought "$brought"
 
 # --- images: docker prints them in the order of the question and skips missing ones
 told='' ids=''

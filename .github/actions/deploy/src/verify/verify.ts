@@ -22,6 +22,7 @@ import {
 import { changed } from './changed.ts';
 import type { Deviation, DeviationKind } from './deviation.ts';
 import { drainPace } from './drain-pace.ts';
+import { lostData } from './lost-data.ts';
 import { span } from './time-span.ts';
 import { brokenTools } from './tools.ts';
 
@@ -50,6 +51,7 @@ export function verify(
     const down = hosts.flatMap(host => silent(host, after)).map(stoppedOnPurpose(after));
     return [
       ...withoutLeader(lookAt(own, after), after.cluster.reason, hosts.length < desired.hosts.length),
+      ...lostData(own, after),
       ...down.filter(({ hint }) => hint === START || hint === GO_ON),
       ...brokenTools(own, after),
     ];
@@ -59,6 +61,7 @@ export function verify(
     ...clusterAsWhole(desired, rows),
     ...balanceHeld(desired, after),
     ...identities(own, after, rows),
+    ...lostData(own, after),
     ...wrongClocks(lookAt(own, after)),
     ...hosts.flatMap(host => [
       ...(host.fe === null ? [] : frontend(v, host, host.fe, rows)),
