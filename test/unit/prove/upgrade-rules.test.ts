@@ -6,6 +6,7 @@ import { explore } from '#deploy/prove/explore.ts';
 import { violations } from '#deploy/prove/invariants.ts';
 import { afterOperation } from '#deploy/world/operation.ts';
 import { view } from '#deploy/world/situation.ts';
+import { slowAnswer } from '#deploy/world/slow-answer.ts';
 import type { Step } from '#deploy/world/step.ts';
 import type { World } from '#deploy/world/world.ts';
 import {
@@ -107,4 +108,14 @@ describe('the checker names', () => {
       'replicas are lost: 7 tablets are not whole, 2 were before',
     );
   });
+});
+
+it('the checker counts no vote of an FE that gave no answer in time', () => {
+  const world = deployed(five);
+  const stop = { kind: 'stop', host: '10.0.0.2', service: 'starrocks-fe', expects: '' } as const;
+  const steps = [{ operations: [stop], outage: null } as unknown as Step];
+  const answers = { ...world.answers, '10.0.0.3/starrocks-fe': slowAnswer(20_000) };
+  const lostQuorum = (at: World) =>
+    violations(five, { world: at, away: {} }, steps).filter(one => /majority|quorum/.test(one));
+  expect([lostQuorum(world).length, lostQuorum({ ...world, answers }).length]).toEqual([0, 1]);
 });

@@ -5,6 +5,7 @@ import { majority, replicasAway } from '../world/gates.ts';
 import { isUnheard, newestHeartbeat } from '../world/heartbeat.ts';
 import { afterOperation, type Operation, stoppedBy } from '../world/operation.ts';
 import { isTool, placesOf } from '../world/place.ts';
+import { isSlow } from '../world/slow-answer.ts';
 import type { Step } from '../world/step.ts';
 import { stepTitle } from '../world/step.ts';
 import {
@@ -69,7 +70,8 @@ function runningOn(world: World, host: string): string[] {
 /** A node works unless it is silent, the leader shows it dead, or the leader hears only from the others. */
 function works({ world }: Truth, key: string, row: FrontendRow | BackendRow, newest: string | null): boolean {
   const answer = world.answers[key];
-  return row.alive && !isUnheard(row, newest) && !(answer?.known === true && !answer.value);
+  const isSilent = isSlow(answer) || (answer?.known === true && !answer.value);
+  return row.alive && !isUnheard(row, newest) && !isSilent;
 }
 
 const votes = (row: FrontendRow): boolean => row.role !== 'OBSERVER' && row.last_heartbeat !== null;

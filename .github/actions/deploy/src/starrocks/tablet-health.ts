@@ -3,11 +3,10 @@ import type { ClusterSeen } from './cluster-seen.ts';
 import { OWN_DATABASE } from './replicas.ts';
 import { type SqlRow, tabletTotals } from './rows.ts';
 
-export interface TabletCounts
-  extends Pick<ClusterRows, 'unhealthy_tablets' | 'inconsistent_tablets' | 'tablets' | 'replicas'> {
-  /** Those of `unhealthy_tablets` that belong to StarRocks' own database; absent if there are none. */
-  readonly own_unhealthy?: number;
-}
+export type TabletCounts = Pick<
+  ClusterRows,
+  'unhealthy_tablets' | 'own_unhealthy' | 'inconsistent_tablets' | 'tablets' | 'replicas'
+>;
 
 /** Reads the answer to SHOW PROC '/statistic'. */
 export function tabletCounts(rows: readonly SqlRow[]): TabletCounts {

@@ -371,6 +371,8 @@ export interface ClusterRows {
   readonly backends: readonly BackendRow[];
   /** UnhealthyTabletNum of SHOW PROC '/statistic'; null if it could not be read. */
   readonly unhealthy_tablets: number | null;
+  /** Those of `unhealthy_tablets` that belong to StarRocks' own database; absent if there are none. */
+  readonly own_unhealthy?: number;
   /** TabletNum and ReplicaNum of SHOW PROC '/statistic'. */
   readonly tablets?: number | null;
   /** InconsistentTabletNum: StarRocks compares the replicas of each tablet at night, at one version. */
