@@ -19,6 +19,8 @@ export interface RealRun {
   readonly release: string;
   /** The release to which stories change; null if none was named. */
   readonly next: string | null;
+  /** The answers to the contract replace the recorded ones. */
+  readonly record: boolean;
 }
 
 export const REAL_RUN_VARIABLE = 'LAB_REAL_RUN';
@@ -26,15 +28,15 @@ export const REAL_RUN_VARIABLE = 'LAB_REAL_RUN';
 const run: RealRun | null = JSON.parse(process.env[REAL_RUN_VARIABLE] ?? 'null');
 
 export const isReal = run !== null;
+export const isRecording = run?.record === true;
 
 /** Returns the folder with the root file system of an image. Its `ImageConfig` lies beside it, with the ending `.json`. */
 export const unpackedAt = (folder: string, release: string, kind: Kind): string => join(folder, release, kind);
 
-/** Returns a real image of this run; null if the stand-in plays StarRocks. */
-export function realImage(kind: Kind, release: string): { readonly root: string; readonly config: ImageConfig } | null {
-  if (run === null) return null;
-  const root = unpackedAt(run.folder, release, kind);
-  if (!existsSync(root)) throw new Error(`A story asks for ${release}, and this run has ${run.release}.`);
+/** Returns a real image. Throws if this run does not have it. */
+export function realImage(kind: Kind, release: string): { readonly root: string; readonly config: ImageConfig } {
+  const root = run === null ? null : unpackedAt(run.folder, release, kind);
+  if (root === null || !existsSync(root)) throw new Error(`This run has no real image of ${release}.`);
   return { root, config: JSON.parse(readFileSync(`${root}.json`, 'utf8')) };
 }
 

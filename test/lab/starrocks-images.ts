@@ -1,14 +1,16 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { buildImageTar } from '../stand-in/image.ts';
-import type { Variables } from './host.ts';
+import type { Image, Variables } from './host.ts';
 import type { Lab } from './lab.ts';
 import { isReal, type Kind, realImage } from './real-images.ts';
 import { shell } from './shell.ts';
 
 /** The periods of the stand-in, such as heartbeats, are this much shorter than those of StarRocks. */
 export const QUICK: Variables = { STANDIN_SPEED: '6' };
+
+type Engines = Pick<Lab, 'importImage'>;
 
 export const KINDS: readonly Kind[] = ['fe', 'be'];
 
@@ -21,25 +23,29 @@ export const imageOf = (kind: Kind, version: string): string => `starrocks/${kin
  *
  * @param env environment of every container of the stand-in, for example `STANDIN_SPEED`
  */
-export async function importStarRocks(
-  lab: Pick<Lab, 'importImage'>,
-  version: string,
-  env: Variables = QUICK,
-): Promise<void> {
+export const importStarRocks = (lab: Engines, version: string, env: Variables = QUICK): Promise<void> =>
+  isReal ? importReal(lab, version) : importStandIn(lab, version, env);
+
+export const importStandIn = (lab: Engines, version: string, env: Variables): Promise<void> =>
+  importBoth(lab, async (kind, file) => {
+    await buildImageTar(kind, file, { version });
+    const config = { Env: Object.entries(env).map(([key, value]) => `${key}=${value}`) };
+    return { file, name: imageOf(kind, version), config, borrowsNode: true };
+  });
+
+const importReal = (lab: Engines, version: string): Promise<void> =>
+  importBoth(lab, async (kind, file) => {
+    const [name, { root, config }] = [imageOf(kind, version), realImage(kind, version)];
+    // An engine keeps equal layers once, so this empty one has a file with the name of its image.
+    await shell({ cwd: dirname(file) })`echo ${name} >.lab-image && tar -cf ${file} .lab-image`;
+    return { file, name, config, linksTo: root };
+  });
+
+/** @param make writes the tar file of an image */
+async function importBoth(lab: Engines, make: (kind: Kind, file: string) => Promise<Image>): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'lab-images-'));
   try {
-    for (const kind of KINDS) {
-      const [file, name, real] = [join(folder, `${kind}.tar`), imageOf(kind, version), realImage(kind, version)];
-      if (real === null) {
-        await buildImageTar(kind, file, { version });
-        const config = { Env: Object.entries(env).map(([key, value]) => `${key}=${value}`) };
-        await lab.importImage({ file, name, config, borrowsNode: true });
-      } else {
-        // An engine keeps equal layers once, so the empty one has a file with the name of its image.
-        await shell({ cwd: folder })`echo ${name} >.lab-image && tar -cf ${file} .lab-image`;
-        await lab.importImage({ file, name, config: real.config, linksTo: real.root });
-      }
-    }
+    for (const kind of KINDS) await lab.importImage(await make(kind, join(folder, `${kind}.tar`)));
   } finally {
     await rm(folder, { recursive: true });
   }

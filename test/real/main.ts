@@ -1,12 +1,14 @@
 /**
- * `npm run test:real -- --release 4.1.8 [--next 4.2.0] [--images FOLDER] [--shard 1/3] [STORY …]`: the stories of the lab on
- * real StarRocks. test/README.md has the details.
+ * `npm run test:real -- --release 4.1.8 [--next 4.2.0] [--images FOLDER] [--shard 1/3] [--record] [STORY …]`: the stories of the
+ * lab on real StarRocks. test/README.md has the details.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { seriesOf } from '#compiler/releases/order.ts';
 import { RECOMMENDED } from '#compiler/releases/release-table.ts';
+import { RECORDED_RELEASE } from '../contract/record.ts';
 import { labAvailable, labRoot } from '../lab/available.ts';
 import { REAL_RUN_VARIABLE, type RealRun } from '../lab/real-images.ts';
 import { KINDS } from '../lab/starrocks-images.ts';
@@ -15,7 +17,7 @@ import { unpack } from './unpack.ts';
 
 const text = { type: 'string' } as const;
 const { values, positionals } = parseArgs({
-  options: { release: text, next: text, images: text, shard: text },
+  options: { release: text, next: text, images: text, shard: text, record: { type: 'boolean', default: false } },
   allowPositionals: true,
 });
 const release = values.release ?? RECOMMENDED;
@@ -40,13 +42,17 @@ function chosenStories(): readonly string[] {
   return wanted.filter(name => !leftOut.includes(name));
 }
 
+if (values.record && seriesOf(release) !== seriesOf(RECORDED_RELEASE))
+  refuse(
+    `The recorded answers are those of ${seriesOf(RECORDED_RELEASE)}, so --record needs a release of that series.`,
+  );
 const chosen = chosenStories();
 const lab = await labAvailable();
 if (!lab.ok) refuse(`No lab can run here: ${lab.why}.`);
 
-const run: RealRun = { folder: await mkdtemp(join(labRoot, 'images-')), release, next };
-// Ctrl-C ends vitest, and this process then removes the images.
-process.on('SIGINT', () => undefined);
+const run: RealRun = { folder: await mkdtemp(join(labRoot, 'images-')), release, next, record: values.record };
+// These end vitest too, and this process then removes the images.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => undefined);
 try {
   for (const one of next === null ? [release] : [release, next])
     for (const kind of KINDS) await unpack({ kind, release: one, source }, run.folder);

@@ -5,7 +5,7 @@ import { type Sample, sampleText, wantedValues } from '../wire/sample.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { type FrontendProcess, processOf } from './frontend-process.ts';
 import { hostPortText } from './host-port.ts';
-import { countTablets } from './tablets.ts';
+import { countTablets, hasRoom } from './tablets.ts';
 
 /** The lines that a real leader of 4.1 sent, in its order: comments as they are, and samples. */
 const lines: readonly (string | Sample)[] = recorded
@@ -60,6 +60,8 @@ function known(state: ClusterState | null, isLeader: boolean): Values {
   const backends = nodes.filter(be => be.kind === 'backend');
   const others = nodes.filter(be => be.kind !== 'backend');
   const { tablets, unhealthy } = state === null ? { tablets: 0, unhealthy: 0 } : countTablets(state);
+  // StarRocks queues no repair that no BE can take.
+  const queued = isLeader && backends.some(hasRoom) ? unhealthy : 0;
   const alive = (of: readonly { readonly alive: boolean }[]): number => of.filter(one => one.alive).length;
   return {
     'fe_node_num total': frontends.length,
@@ -70,8 +72,8 @@ function known(state: ClusterState | null, isLeader: boolean): Values {
     'cn_node_num total': others.length,
     'cn_node_num alive': alive(others),
     starrocks_fe_tablet_count: tablets,
-    starrocks_fe_scheduled_tablet_num: isLeader ? unhealthy : 0,
-    'starrocks_fe_scheduled_pending_tablet_num REPAIR': isLeader ? unhealthy : 0,
+    starrocks_fe_scheduled_tablet_num: queued,
+    'starrocks_fe_scheduled_pending_tablet_num REPAIR': queued,
     'starrocks_fe_job SCHEMA_CHANGE': isLeader && now() < (state?.altering_until ?? 0) ? 1 : 0,
   };
 }

@@ -79,9 +79,7 @@ export function checkReplicas(state: ClusterState): void {
   const wide = definedTables(state).find(({ database, replicas }) => database !== STATISTICS && replicas > left);
   if (wide === undefined) return;
   const why = `because the table ${wide.database}.${wide.table} requires ${wide.replicas} replicas.`;
-  throw new SqlError(
-    `Unexpected exception: It will cause insufficient BE number if these BEs are decommissioned ${why}`,
-  );
+  throw new SqlError(`It will cause insufficient BE number if these BEs are decommissioned ${why}`);
 }
 
 const databasesOf = (state: ClusterState): readonly string[] => [
@@ -157,12 +155,12 @@ const partitionRows = ({ table, replicas }: Defined): Table => ({
   columns: [
     ...'PartitionId PartitionName VisibleVersion VisibleVersionTime VisibleVersionHash State PartitionKey'.split(' '),
     ...'Range DistributionKey Buckets ReplicationNum StorageMedium CooldownTime LastConsistencyCheckTime'.split(' '),
-    ...'DataSize IsInMemory RowCount'.split(' '),
+    ...'DataSize StorageSize IsInMemory RowCount DataVersion VersionEpoch VersionTxnType TabletBalanced'.split(' '),
   ],
   rows: [
     [
       ...['12001', table, '2', '2026-12-18 03:56:50', '0', 'NORMAL', '', '', 'id', '3', String(replicas)],
-      ...['HDD', '9999-12-31 23:59:59', 'NULL', '0B', 'false', '0'],
+      ...['HDD', '9999-12-31 23:59:59', 'NULL', '0B', '0B', 'false', '0', '2', '1', 'TXN_NORMAL', 'true'],
     ],
   ],
 });

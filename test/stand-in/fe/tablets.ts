@@ -12,6 +12,9 @@ const movesPerRound = Math.max(1, Math.ceil(total / 4));
 
 const holdsReplicas = (be: Backend): boolean => be.kind === 'backend' && be.alive && !be.decommissioned;
 
+/** Whether this BE could take a replica of some tablet. */
+export const hasRoom = (be: Backend): boolean => holdsReplicas(be) && be.tablets < total;
+
 /** How many replicas each should have: three, or as many as there are BEs, until a client says another number. */
 export const mainReplicas = ({ backends, replication_num = 3 }: ClusterState): number =>
   Math.min(replication_num, backends.filter(be => be.kind === 'backend').length);

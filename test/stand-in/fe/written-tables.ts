@@ -123,7 +123,7 @@ export function replicaRows(
 
 /** Rows of SHOW DATABASES LIKE. */
 export const databaseNames = ({ databases }: ClusterState, name: string): Table => ({
-  columns: [`Database (${name})`],
+  columns: ['Database'],
   rows: Object.keys(databases ?? {}).flatMap(one => (one === name ? [[one]] : [])),
 });
 

@@ -129,7 +129,7 @@ describe('a right that is missing', () => {
   it('does not hide that a user exists with another password', async () => {
     fe.answer = sql =>
       sql.startsWith('CREATE USER')
-        ? { error: "Operation CREATE USER failed for 'deployer'@'%' : user already exists" }
+        ? { error: "Getting analyzing error. Detail message: user 'deployer'@'%' already exists!." }
         : 'ok';
     const { sql } = await login({ connect: fe.connect, user: 'root', password: null, timeoutMs: 5000 });
     await expect(createUser(sql, { user: USER, password: 'x', isShared: false })).rejects.toMatchObject({

@@ -1,0 +1,39 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { COMPUTED, programStatements } from './program-statements.ts';
+
+const TRANSCRIPTS = 'test/stand-in/transcripts';
+
+const OBJECT_STORAGE = 'no real cluster with `shared_data` and a bucket has run it';
+
+/** Statements of the program that no real StarRocks has answered in a transcript, each with the reason. */
+const UNRECORDED: Readonly<Record<string, string>> = {
+  'ADMIN SET AUTOMATED CLUSTER SNAPSHOT ON STORAGE VOLUME …': OBJECT_STORAGE,
+  'ALTER STORAGE VOLUME … COMMENT = …, SET (…)': OBJECT_STORAGE,
+  'ALTER STORAGE VOLUME … SET (…)': OBJECT_STORAGE,
+  'CREATE STORAGE VOLUME IF NOT EXISTS … …': OBJECT_STORAGE,
+  'CREATE STORAGE VOLUME … TYPE = … LOCATIONS = (…) COMMENT … PROPERTIES (…)': OBJECT_STORAGE,
+  'SELECT SNAPSHOT_NAME AS found, STORAGE_PATH AS place FROM information_schema.cluster_snapshots': OBJECT_STORAGE,
+  'SHOW CREATE ROUTINE LOAD …': 'it needs a Kafka, and no recorded cluster had one',
+};
+
+/** Texts that begin as a statement does, and are parts of messages. */
+const MESSAGES = ['SHOW BACKENDS does not show it', 'SHOW FRONTENDS returned no rows'];
+
+/** Lines of the transcripts; a statement has a line of its own there. */
+const recorded = readdirSync(TRANSCRIPTS, { recursive: true, encoding: 'utf8' })
+  .filter(file => file.endsWith('.txt'))
+  .flatMap(file => readFileSync(`${TRANSCRIPTS}/${file}`, 'utf8').split('\n'))
+  .map(line => line.replace(/^> /, ''));
+
+function isRecorded(statement: string): boolean {
+  const parts = statement.replace(/;$/, '').split(COMPUTED);
+  const pattern = new RegExp(`^${parts.map(part => part.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')).join('.*')}( |$)`);
+  return recorded.some(line => pattern.test(line));
+}
+
+it('each statement of the program has a recorded real answer: add it to test/contract, and record that anew', () => {
+  const statements = programStatements().filter(text => !MESSAGES.includes(text));
+  expect(statements).toContain('SHOW FRONTENDS');
+  expect(statements.filter(text => !isRecorded(text))).toEqual(Object.keys(UNRECORDED).sort());
+});

@@ -1,0 +1,97 @@
+import { BE_PORT, becomes, closes, opens } from '../e2e/cluster.ts';
+import type { LabCluster } from '../e2e/lab-cluster.ts';
+import { CLIENT_DATABASE } from '../e2e/writing-client.ts';
+import { must } from '../lab/hardship.ts';
+import type { LabHost } from '../lab/lab.ts';
+
+interface Hosts {
+  readonly leader: LabHost;
+  readonly follower: LabHost;
+  readonly other: LabHost;
+}
+
+type Seen = readonly [question: string, answer: string];
+
+const FE_PORT = 8030;
+
+/** The part of the contract that is not SQL: HTTP paths, signals and lines of logs. */
+export async function* observations(cluster: LabCluster, hosts: Hosts): AsyncGenerator<Seen> {
+  yield* httpPaths(hosts);
+  yield* backendStops(cluster, hosts);
+  yield* backendFails(hosts.other);
+  yield* frontendStops(hosts.follower);
+}
+
+async function get({ address }: LabHost, port: number, path: string): Promise<{ status: number; body: string }> {
+  const answer = await fetch(`http://${address}:${port}${path}`);
+  return { status: answer.status, body: await answer.text() };
+}
+
+async function* httpPaths({ leader, follower }: Hosts): AsyncGenerator<Seen> {
+  for (const [name, host, port, path, wanted] of [
+    ['a follower', follower, FE_PORT, '/api/bootstrap', /"status":"\w+"/g],
+    ['a follower', follower, FE_PORT, '/api/health', /.+/g],
+    ['a follower', follower, FE_PORT, '/api/show_meta_info?action=SHOW_HA', /"role":"\w+"/g],
+    ['the leader', leader, FE_PORT, '/api/show_meta_info?action=SHOW_HA', /"role":"\w+"/g],
+    ['the leader', leader, FE_PORT, '/metrics', /^starrocks_fe_job\{.*(SCHEMA_CHANGE|ROLLUP|BROKER.*"LOADING").*/gm],
+    ['a BE', leader, BE_PORT, '/api/health', /.+/g],
+  ] as const) {
+    const { status, body } = await get(host, port, path);
+    yield [`GET ${path} of ${name}`, [status, ...(body.match(wanted) ?? []).sort()].join('\n')];
+  }
+}
+
+const exitCode = async (host: LabHost, service: string): Promise<string> =>
+  `exit code ${(await must(host, `docker wait ${service}`)).trim()}`;
+
+/** Returns the last line of a node's logs that matches, from the match on. */
+async function logged(host: LabHost, kind: 'fe' | 'be', pattern: RegExp): Promise<string> {
+  const { stdout } = await host.run(`docker logs --tail 2000 starrocks-${kind} 2>&1`);
+  return stdout.match(new RegExp(pattern, 'g'))?.at(-1)?.trim() ?? `no line has ${pattern}`;
+}
+
+async function* backendStops(cluster: LabCluster, { leader, other }: Hosts): AsyncGenerator<Seen> {
+  const row = async (): Promise<string> => {
+    const found = (await cluster.sql(leader, 'SHOW BACKENDS')).find(one => one['IP'] === other.address) ?? {};
+    return ['Alive', 'StatusCode', 'ErrMsg'].map(name => `${name}=${found[name]}`).join(' | ');
+  };
+  const unhealthy = async (): Promise<boolean> => {
+    const rows = await cluster.sql(leader, "SHOW PROC '/statistic'");
+    return rows.find(one => one['DbName'] === CLIENT_DATABASE)?.['UnhealthyTabletNum'] !== '0';
+  };
+  await must(other, 'docker update --restart no starrocks-be && docker kill --signal TERM starrocks-be');
+  await closes(other, BE_PORT);
+  yield ['SIGTERM to a BE: its row when its ports have closed', await row()];
+  yield ['SIGTERM to a BE: its end', await exitCode(other, 'starrocks-be')];
+  await becomes(async () => (await row()).startsWith('Alive=false'), true);
+  yield ['SIGTERM to a BE: its row later', await row()];
+  await becomes(unhealthy, true);
+  await must(other, 'docker start starrocks-be');
+  await opens(other, BE_PORT);
+  await (await cluster.client()).end();
+  await becomes(unhealthy, false);
+  yield ['A BE is back, and its replicas have caught up: its row', await row()];
+}
+
+async function* backendFails(host: LabHost): AsyncGenerator<Seen> {
+  const conf = `${host.deployDir}/conf/be/be.conf`;
+  await must(host, `docker kill starrocks-be; cp ${conf} /root/be.conf`);
+  for (const [line, pattern] of [
+    ['be_service_threads = 1.5', /Invalid value.*\n.*/],
+    ['min_file_descriptor_number = 8192', /File descriptor.*/],
+  ] as const) {
+    await must(host, `{ cat /root/be.conf; echo '${line}'; } >${conf} && docker start starrocks-be`);
+    const ended = await exitCode(host, 'starrocks-be');
+    yield [`A BE starts with ${line}`, `${ended}\n${await logged(host, 'be', pattern)}`];
+  }
+}
+
+async function* frontendStops(host: LabHost): AsyncGenerator<Seen> {
+  yield ['The log of an FE that has started', await logged(host, 'fe', /FE started successfully/)];
+  const signal = "docker exec starrocks-fe sh -c 'kill -USR1 $(cat /opt/starrocks/fe/bin/fe.pid)'";
+  await must(host, `docker update --restart no starrocks-fe && ${signal}`);
+  let status = 200;
+  while (status === 200) ({ status } = await get(host, FE_PORT, '/api/health'));
+  yield ['SIGUSR1 to a follower: GET /api/health', String(status)];
+  yield ['SIGUSR1 to a follower: its end', await exitCode(host, 'starrocks-fe')];
+}
