@@ -212,7 +212,7 @@ describeInLab('the causes of trouble on real machines', () => {
     const lost = { code: 'D_QUORUM_LOST', seen: '1 of 3 followers run, and 2 are needed' };
     // The remaining FE needs a moment to notice.
     await expect
-      .poll(() => diagnoses(`${host(1).address}/starrocks-fe`), { timeout: patience(60_000), interval: 1000 })
+      .poll(() => diagnoses(`${host(0).address}/starrocks-fe`), { timeout: patience(60_000), interval: 1000 })
       .toContainEqual(expect.objectContaining(lost));
     await Promise.all([host(1), host(2)].map(one => one.run('docker start starrocks-fe')));
     await well();

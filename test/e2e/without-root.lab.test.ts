@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
+import { must } from '../lab/hardship.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
 import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
@@ -39,5 +40,13 @@ describeInLab('StarRocks without root', () => {
     expect(await usersWith({})).toEqual(['changed', '0', '0', '0', '0', '0']);
     expect(await usersWith({ run_as: '1000' })).toEqual(['changed', '0', '1000', '0', '1000', '0', '1000', '1000']);
     expect(await usersWith({})).toEqual(['changed', '0', '0', '0', '1000', '1000']);
+  });
+
+  it('starts with a text and a file of the machine, which keeps its owner', async () => {
+    const [host, keystore] = [lab.host(0), '/etc/keystore.p12'];
+    await must(host, `install -m 600 /dev/null ${keystore}`);
+    const be_files = { 'hdfs-site.xml': '<configuration/>\n', 'keystore.p12': keystore };
+    expect((await usersWith({ run_as: '1000', be_files })).slice(3, 5)).toEqual(['0', '1000']);
+    expect(await must(host, `stat -c '%u %a' ${keystore}`)).toBe('0 600');
   });
 });

@@ -1,0 +1,75 @@
+import { expect, it } from 'vitest';
+import { describeInLab } from '../lab/describe-in-lab.ts';
+import { must } from '../lab/hardship.ts';
+import { storyRelease } from '../lab/real-images.ts';
+import { becomes, codesOf, titlesOf } from './cluster.ts';
+import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+
+const TWO_DISKS = { be: { storage: [{ path: '/data/disk1' }, { path: '/data/disk2' }] } };
+
+/** People act on what they read at such a moment, so a false alarm harms as much as a false all-clear. */
+describeInLab('in an emergency', () => {
+  let cluster: LabCluster;
+  inOwnLab({ machines: 3, version: storyRelease('4.1.8') }, made => {
+    cluster = made;
+    cluster.declare({ defaults: TWO_DISKS });
+    return cluster.deploy();
+  });
+
+  const isWell = () => becomes(async () => (await cluster.run('diagnose')).diagnoses, []);
+
+  it('a BE that cannot start fails the deploy with the line that says why, and keeps its earlier log', async () => {
+    const host = cluster.host(1);
+    const be_conf = { min_file_descriptor_number: '8192' };
+    cluster.declare({ defaults: TWO_DISKS, host: one => (one === host ? { be_conf } : {}) });
+    const report = await cluster.run('deploy');
+    expect(codesOf(report)).toEqual(['E_NOT_READY']);
+    expect(report.problems[0]?.detail?.join('\n')).toContain('File descriptor number is less than 8192. Please use');
+    expect(report.diagnoses[0]).toMatchObject({ node: `${host.address}/starrocks-be`, code: 'D_OPEN_FILES' });
+
+    cluster.declare({ defaults: TWO_DISKS });
+    await cluster.deploy();
+    const starts = await must(host, `cat ${host.deployDir}/log/be/be.INFO* | grep -c 'BE exited successfully'`);
+    expect(Number(starts)).toBeGreaterThan(0);
+  });
+
+  it('a BE that runs with an emptied disk is not healthy, and a deploy stops it before all else', async () => {
+    const host = cluster.host(2);
+    await must(host, 'find /data/disk2 -mindepth 1 -delete');
+    const { outcome, diagnoses } = await cluster.run('diagnose');
+    expect([outcome, diagnoses[0]?.node, diagnoses[0]?.code]).toEqual([
+      'failed',
+      `${host.address}/starrocks-be`,
+      'D_DATA_LOST',
+    ]);
+    const report = await cluster.deploy();
+    expect(titlesOf(report)[0]).toBe(`stop starrocks-be on ${host.address}`);
+    await isWell();
+  });
+
+  it('no FE that lives is called down while a machine is off', async () => {
+    const leader = await cluster.leader();
+    const [off = leader] = cluster.hosts.filter(host => host !== leader);
+    await off.kill();
+    const calledDown = new Set<string>();
+    const knowsOfTheLoss = async (): Promise<boolean> => {
+      const { machines = [], backends } = await cluster.run('status');
+      for (const { address, fe } of machines) if (fe === 'down') calledDown.add(address);
+      return backends.some(row => row['IP'] === off.address && row['Alive'] === 'false');
+    };
+    await becomes(knowsOfTheLoss, true);
+    calledDown.delete(off.address);
+    expect([...calledDown]).toEqual([]);
+    await off.boot();
+    await isWell();
+    await cluster.expectAllRows();
+  });
+
+  it('a cluster that somebody stopped has that one cause, and starts with all its rows', async () => {
+    expect(codesOf(await cluster.run('stop', { reason: 'the power goes off' }))).toEqual([]);
+    const { diagnoses } = await cluster.run('status');
+    expect(diagnoses.map(({ code }) => code)).toEqual(Array(6).fill('D_STOPPED'));
+    expect(codesOf(await cluster.run('start', { reason: 'the power is back' }))).toEqual([]);
+    await cluster.expectAllRows();
+  });
+});
