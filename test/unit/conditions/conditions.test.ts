@@ -103,7 +103,7 @@ describe('doctor and a deploy', () => {
         for (const sentence of told(wrong))
           expect(checks.filter(({ seen }) => sentence.includes(seen)).map(({ level }) => level)).not.toEqual([]);
       }),
-      { seed: 20261224, numRuns: 500 },
+      { numRuns: 500 },
     );
   });
 });

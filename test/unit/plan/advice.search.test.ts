@@ -73,7 +73,7 @@ it('no advice takes out a node that is alive, unless a person has taken it out o
     const others = machinesOfOthers(desired, world);
     if (others.length > 0) expect([...new Set(problems.map(({ code }) => code))]).toEqual(['E_OTHER_CLUSTER']);
   });
-  fc.assert(property, { seed: 20261224, numRuns: 1500 });
+  fc.assert(property, { numRuns: 1500 });
   expect(seen).toBeGreaterThan(1000);
   expect(proposals).toBeGreaterThan(10);
 }, 240_000);

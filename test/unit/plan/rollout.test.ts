@@ -40,7 +40,7 @@ describe('a rollout over BEs', () => {
         at = afterOperations(operations, desired, at, memory);
       }
     });
-    fc.assert(property, { seed: 20261223, numRuns: 300 });
+    fc.assert(property, { numRuns: 300 });
   });
 
   const [slow, dead] = ['10.0.0.5', '10.0.0.6'];

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { SEED } from '../../seed.ts';
 import { checkWorlds } from '../../worlds/check-worlds.ts';
 import { judged } from '../../worlds/judged.ts';
 
@@ -11,6 +12,11 @@ describe('the planner, in worlds that nobody thought of', () => {
     expect(failure, failure?.what).toBeNull();
     expect(runs).toBe(RUNS);
     expect(Object.entries(counts).filter(([, count]) => count === 0)).toEqual([]);
+  });
+
+  it('does the same in the worlds of the seed of this run, which need not meet every situation', () => {
+    const { failure } = checkWorlds(SEED, RUNS / 2);
+    expect(failure, failure?.what).toBeNull();
   });
 
   it('may refuse another role while an FE that leaves runs on a machine that nobody reaches', () => {

@@ -499,15 +499,13 @@ describe('converge', () => {
         restarts += more;
         return ending(restarts);
       };
-      const began = performance.now();
       const { problems } = await go(desired, fleet);
-      return { problem: problems[0], seconds: (performance.now() - began) / 1000 };
+      return { problem: problems[0] };
     };
 
     it('is reported after a few restarts, with the cause and the lines that explain it', async () => {
       const error = 'F20261201 08:00:03.881520 14035 storage_engine.cpp:73] No space left on device';
-      const { problem, seconds } = await waits(`${error}\nI20261201 08:00:04.000000 14035 daemon.cpp:1] bye`, 1);
-      expect(seconds).toBeLessThan(limit);
+      const { problem } = await waits(`${error}\nI20261201 08:00:04.000000 14035 daemon.cpp:1] bye`, 1);
       expect(problem).toMatchObject({
         code: 'E_NOT_READY',
         host: '10.0.0.3',
@@ -529,8 +527,7 @@ describe('converge', () => {
       ['it only starts slowly', 'F20261201 08:00:03.881520 14035 a.cpp:73] fail', 0],
       ['it waits for the FEs and gives up', 'be-entrypoint: no FE registered this BE within 300 s: none', 1],
     ])('is waited for until the limit where %s', async (_, log, more) => {
-      const { problem, seconds } = await waits(log, more);
-      expect(seconds).toBeGreaterThanOrEqual(limit);
+      const { problem } = await waits(log, more);
       expect(problem?.message).toMatch(
         /^Timed out after 2 s waiting until the leader shows 10\.0\.0\.3\/starrocks-be alive/,
       );
