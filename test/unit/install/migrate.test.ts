@@ -61,7 +61,7 @@ const OWN: Readonly<Record<string, string>> = {
   'compiler/rules/ours.txt': 'a note\n',
 };
 
-describe.each(['0.1.0', '0.2.0'] as const)('migrate of a repository from the template of %s', version => {
+describe.each(['0.1.0', '0.2.0', '0.3.0'] as const)('migrate of a repository from the template of %s', version => {
   it.skipIf(!hasRelease(version))('keeps everything that its owner has written or changed', () => {
     const repository = new Repository(version, into => unpackRelease(version, into));
     const { scripts } = JSON.parse(repository.read('package.json'));
