@@ -112,8 +112,9 @@ describe('the checker names', () => {
 
 it('the checker counts no vote of an FE that gave no answer in time', () => {
   const world = deployed(five);
-  const stop = { kind: 'stop', host: '10.0.0.2', service: 'starrocks-fe', expects: '' } as const;
-  const steps = [{ operations: [stop], outage: null } as unknown as Step];
+  const fe = { host: '10.0.0.2', service: 'starrocks-fe' } as const;
+  const operations = [{ kind: 'stop', ...fe, expects: '' }] as const;
+  const steps: Step[] = [{ action: 'stop', ...fe, reason: '', gates: [], outage: null, operations }];
   const answers = { ...world.answers, '10.0.0.3/starrocks-fe': slowAnswer(20_000) };
   const lostQuorum = (at: World) =>
     violations(five, { world: at, away: {} }, steps).filter(one => /majority|quorum/.test(one));
