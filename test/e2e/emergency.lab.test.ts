@@ -36,12 +36,9 @@ describeInLab('in an emergency', () => {
   it('a BE that runs with an emptied disk is not healthy, and a deploy stops it before all else', async () => {
     const host = cluster.host(2);
     await must(host, 'find /data/disk2 -mindepth 1 -delete');
-    const { outcome, diagnoses } = await cluster.run('diagnose');
-    expect([outcome, diagnoses[0]?.node, diagnoses[0]?.code]).toEqual([
-      'failed',
-      `${host.address}/starrocks-be`,
-      'D_DATA_LOST',
-    ]);
+    expect((await cluster.run('status')).outcome).toBe('failed');
+    const { diagnoses } = await cluster.run('diagnose');
+    expect(diagnoses).toMatchObject([{ node: `${host.address}/starrocks-be`, code: 'D_DATA_LOST' }]);
     const report = await cluster.deploy();
     expect(titlesOf(report)[0]).toBe(`stop starrocks-be on ${host.address}`);
     await isWell();
