@@ -11,7 +11,7 @@ jobs:
     if: github.event.repository.is_template
     permissions:
       contents: read
-    uses: ./.github/workflows/nightly.yml
+    uses: ./.github/workflows/nightly.yml # zizmor: ignore[self-repository] Enterprise Server and act know no other form
 
   release:
     needs: nightly
