@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
+import type { LabHost } from '../lab/lab.ts';
 import { storyRelease } from '../lab/real-images.ts';
 import { becomes, codesOf, titlesOf } from './cluster.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
@@ -16,6 +17,12 @@ describeInLab('in an emergency', () => {
     return cluster.deploy();
   });
 
+  /** For its first minutes, StarRocks' own tables have too few replicas, and a deploy rightly gives up no disk. */
+  const hasAllReplicas = async (leader: LabHost): Promise<boolean> => {
+    const rows = await cluster.sql(leader, "SHOW PROC '/statistic'");
+    const own = rows.find(row => row['DbName'] === '_statistics_');
+    return Number(own?.['TableNum']) > 0 && rows.every(row => row['UnhealthyTabletNum'] === '0');
+  };
   const isWell = () => becomes(async () => (await cluster.run('diagnose')).diagnoses, []);
 
   it('a BE that cannot start fails the deploy with the line that says why, and keeps its earlier log', async () => {
@@ -35,6 +42,8 @@ describeInLab('in an emergency', () => {
 
   it('a BE that runs with an emptied disk is not healthy, and a deploy stops it before all else', async () => {
     const host = cluster.host(2);
+    const leader = await cluster.leader();
+    await becomes(() => hasAllReplicas(leader), true);
     await must(host, 'find /data/disk2 -mindepth 1 -delete');
     expect((await cluster.run('status')).outcome).toBe('failed');
     const { diagnoses } = await cluster.run('diagnose');
