@@ -19,6 +19,25 @@ describe('the planner, in worlds that nobody thought of', () => {
     expect(failure, failure?.what).toBeNull();
   });
 
+  it('expects no row at the old address of a BE that moves and then begins anew', () => {
+    const { complaint } = judged({
+      hosts: [1, 1, 1, 1].map(be => ({ fe: 'follower', be, rack: 0 })),
+      replication: 3,
+      allow_outage: false,
+      password: false,
+      release: 0,
+      fresh: false,
+      killed: null,
+      live: false,
+      edits: [{ kind: 'address-changed', at: 3 }],
+      before: [{ kind: 'storage-replaced', at: 3 }],
+      after: [],
+      monitoring: null,
+      shared_data: false,
+    });
+    expect(complaint).toBeNull();
+  });
+
   it('may refuse another role while an FE that leaves runs on a machine that nobody reaches', () => {
     const { complaint, searched } = judged({
       hosts: (['follower', 'follower', 'follower', null, 'follower'] as const).map(fe => ({ fe, be: 1, rack: 0 })),

@@ -1,9 +1,17 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { isNews } from '../world/heartbeat.ts';
+import { formerAddress } from '../world/moved-machines.ts';
 import { declaredPlace, placesOf } from '../world/place.ts';
 import { placeOf } from '../world/row.ts';
 import { startTime } from '../world/situation.ts';
-import { type BackendRow, type ClusterRows, containerAt, type FrontendRow, type World } from '../world/world.ts';
+import {
+  type BackendRow,
+  type ClusterRows,
+  containerAt,
+  type FrontendRow,
+  machineAt,
+  type World,
+} from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
 
 /** A column whose change shows that somebody touched the node, and its value. */
@@ -11,6 +19,8 @@ type Trait = readonly [name: string, value: string | null];
 
 interface Seen {
   readonly key: string;
+  /** `address:port` */
+  readonly place: string;
   readonly alive: boolean;
   readonly start: string | null;
   readonly traits: readonly Trait[];
@@ -32,7 +42,10 @@ export function changed(
   const now = new Map(nodes(declared, after, restarting).map(node => [node.key, node]));
   // A BE takes its id along when a step gives it the new address of its machine.
   const moved = new Set([...now.values()].flatMap(node => (named.has(node.key) ? (idOf(node) ?? []) : [])));
+  // A later step may drop it there, because its storage is gone.
+  const former = formerPlaces(declared, before, named);
   return nodes(declared, before.cluster.value, restarting)
+    .filter(node => !former.has(node.place))
     .filter(node => !named.has(node.key) && !moved.has(idOf(node) ?? '') && !startedBefore(node, before))
     .flatMap(node => {
       const differing = differences(node, now.get(node.key));
@@ -49,6 +62,17 @@ export function changed(
         } satisfies Deviation,
       ];
     });
+}
+
+/** Returns `address:port` that the named nodes had, if their machines have other addresses now. */
+function formerPlaces(declared: readonly CompiledHost[], { hosts }: World, named: ReadonlySet<string>): Set<string> {
+  const places = placesOf(declared).all.filter(({ key }) => named.has(key));
+  return new Set(
+    places.flatMap(place => {
+      const address = formerAddress({ ...place, machine: machineAt(hosts, place.host.address) ?? null });
+      return address === null ? [] : [declaredPlace({ ...place, host: { ...place.host, address } })];
+    }),
+  );
 }
 
 /** The BackendId; undefined for an FE. */
@@ -78,6 +102,7 @@ function nodes(declared: readonly CompiledHost[], rows: ClusterRows, restarting:
   const keys = new Map(placesOf(declared).all.map(place => [declaredPlace(place), place.key]));
   const seen = (row: FrontendRow | BackendRow, traits: readonly Trait[]): Seen => ({
     key: keys.get(placeOf(row)) ?? placeOf(row),
+    place: placeOf(row),
     alive: row.alive,
     start: startTime(row),
     traits,
