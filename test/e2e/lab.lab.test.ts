@@ -1,14 +1,17 @@
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { parse } from 'yaml';
 import { labRoot } from '../lab/available.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
+import { dockerOf } from '../lab/host.ts';
 import { type CommandResult, type Lab, type LabHost, startLab, users } from '../lab/lab.ts';
+import { unpackedAt } from '../lab/real-images.ts';
 import { shell } from '../lab/shell.ts';
+import { unpack } from '../real/unpack.ts';
 import { clusterYaml } from './cluster-yaml.ts';
 
 let folder = '';
@@ -129,8 +132,31 @@ describeInLab('a lab of three hosts', () => {
       master_host: first?.address,
       default_replication_num: 3,
       hosts: [first, second, { ...third, fe: 'none' }],
-      defaults: { ulimits: { nofile: 4096, nproc: 4096 }, resources: { memory: '2G', fe_heap: '512M' } },
+      defaults: {
+        ulimits: { nofile: 4096, nproc: 4096 },
+        resources: { memory: '2G', fe_heap: '512M' },
+        be_conf: { min_file_descriptor_number: '1024' },
+      },
     });
+  });
+
+  it('runs an image from a file of `docker save`, with its files, variables and entrypoint', async ({
+    onTestFinished,
+  }) => {
+    const [first, second] = pair(lab);
+    const config = { Env: ['WORDS=two "words"'], Entrypoint: ['/bin/bash', '-c'] };
+    await first.importImage({ file: await tinyImage(), name: 'saved:1', config });
+    await shell`mkdir ${folder}/4.1.8 && ${dockerOf(first)} save --output ${folder}/4.1.8/fe.tar saved:1`;
+    const images = await mkdtemp(join(labRoot, 'images-'));
+    onTestFinished(() => rm(images, { recursive: true }));
+    await unpack({ kind: 'fe', release: '4.1.8', source: folder }, images);
+    const root = unpackedAt(images, '4.1.8', 'fe');
+    await shell({ cwd: folder })`touch empty && tar -cf empty.tar empty`;
+    const saved = JSON.parse(await readFile(`${root}.json`, 'utf8'));
+    await second.importImage({ file: join(folder, 'empty.tar'), name: 'linked:1', config: saved, linksTo: root });
+    expect(await second.run(`docker run --rm --network none linked:1 '. /probe; echo "$WORDS"'`)).toEqual(
+      result('inside\ntwo "words"\n'),
+    );
   });
 });
 
