@@ -42,8 +42,8 @@ it('a port is free if its process ends right after it was found', async () => {
   expect(await ownersWith(`found=$(${REAL_FIND}); ${ends()}; echo "$found"`)).toEqual([]);
 });
 
-it.skipIf(process.getuid?.() !== 0)('root waits for a process that shows no files any more while it ends', async () => {
-  expect(await ownersWith(`if [ "$searches" = 2 ]; then ${ends()}; fi`)).toEqual([]);
+it('only root waits for a process that shows no files any more while it ends', async () => {
+  expect(await ownersWith(`if [ "$searches" = 2 ]; then ${ends()}; fi`)).toEqual(process.getuid?.() === 0 ? [] : ['?']);
 });
 
 it('a port stays taken if its holder is never found', async () => {

@@ -2,10 +2,10 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { describeInLab } from '../../lab/describe-in-lab.ts';
 
 const UID = 4711;
-const canMount = process.getuid?.() === 0 && spawnSync('unshare', ['--mount', 'true']).status === 0;
 
 let folder: string;
 beforeEach(() => {
@@ -35,7 +35,8 @@ function start(...mounts: readonly string[]): readonly [user: string | undefined
   return [stdout.split('\n').at(-2), stderr];
 }
 
-describe.skipIf(!canMount)('a node that does not run as root, with files of cluster.yaml', () => {
+// Only root can mount, and give files to another user.
+describeInLab('a node that does not run as root, with files of cluster.yaml', () => {
   it('starts with a text that is mounted read-only, and owns the other conf files', () => {
     write('machine/hdfs-site.xml', 'container/be/conf/hdfs-site.xml');
     expect(start('-r machine/hdfs-site.xml container/be/conf/hdfs-site.xml')).toEqual([`${UID}`, '']);

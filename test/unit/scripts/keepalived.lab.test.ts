@@ -2,13 +2,13 @@ import { spawnSync } from 'node:child_process';
 import { basename } from 'node:path';
 import { expect, it } from 'vitest';
 import { keepalivedFiles } from '#compiler/clients/keepalived.ts';
-import { host } from '../unit/compiler/back/sample.ts';
-import { scratch } from '../unit/compiler/back/scratch.ts';
+import { describeWith } from '../../e2e/with-programs.ts';
+import { describeInLab } from '../../lab/describe-in-lab.ts';
+import { host } from '../compiler/back/sample.ts';
+import { scratch } from '../compiler/back/scratch.ts';
 
 /** Real keepalived with the compiled files, in a network that has nothing but its interface. */
 const ALONE = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
-const hasPrograms = spawnSync('unshare', [...ALONE, 'sh', '-c', 'keepalived -v && busybox true']).status === 0;
-const canRun = process.getuid?.() === 0 && (hasPrograms || process.env['LAB'] === 'required');
 
 const proxy = { address: '192.0.2.100', port: 3306, http_port: 8080, hosts: ['192.0.2.1', '192.0.2.2'] };
 const files = keepalivedFiles(host('192.0.2.1', { proxy })).map(file => [basename(file.path), file] as const);
@@ -31,7 +31,11 @@ plug
 holds again
 `;
 
-it.skipIf(!canRun)('keepalived takes the address again after its interface was deleted and made anew', () => {
-  const { stdout } = spawnSync('unshare', [...ALONE, 'sh', '-c', STORY], { cwd: root, encoding: 'utf8' });
-  expect(stdout).toBe('holds it at first\nholds it again\n');
-});
+describeInLab('keepalived', () =>
+  describeWith(['keepalived', 'busybox'], 'in its real program', () => {
+    it('takes the address again after its interface was deleted and made anew', () => {
+      const { stdout } = spawnSync('unshare', [...ALONE, 'sh', '-c', STORY], { cwd: root, encoding: 'utf8' });
+      expect(stdout).toBe('holds it at first\nholds it again\n');
+    });
+  }),
+);
