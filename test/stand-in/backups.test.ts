@@ -84,6 +84,29 @@ describe('a repository in a bucket', () => {
     ]);
   });
 
+  it('has the files of a real one, and a restore waits for ever for one that is lost', async () => {
+    await fe.sql('INSERT INTO sales.orders VALUES (7)');
+    await fe.sql('BACKUP SNAPSHOT sales.rows TO bucket PROPERTIES ("timeout" = "600")');
+    expect(await job()).toMatchObject({ JobId: '-1', BackupObjs: '[sales.orders AS orders]', Timeout: '600' });
+    await hasState('FINISHED');
+    const files = s3.objects().flatMap(name => /__ss_rows\/(.*)\.[\da-f]{32}\._S3rver_object$/.exec(name)?.[1] ?? []);
+    const tablet = '__ss_content/__db_0/__tbl_0/__part_0/__idx_0/__0';
+    expect(files.map(name => name.replace(/\d[\da-f-]*/g, '0')).toSorted()).toEqual([
+      ...['__info_0', '__meta', `${tablet}/0.dcgs_snapshot`, `${tablet}/0.hdr`, `${tablet}/0_0.dat`],
+    ]);
+    const [{ Timestamp: time } = {}] = await fe.sql("SHOW SNAPSHOT ON bucket WHERE SNAPSHOT = 'rows'");
+    const properties = `PROPERTIES ('backup_timestamp' = '${time}', 'replication_num' = '1')`;
+    const restore = async () => (await fe.sql('SHOW RESTORE FROM sales'))[0] ?? {};
+    await fe.sql(`RESTORE SNAPSHOT sales.rows FROM bucket ON (orders AS back) ${properties}`);
+    await until('the table is back', async () => (await restore())['State'] === 'FINISHED');
+    await fe.sql('DROP TABLE IF EXISTS sales.back FORCE');
+    s3.lose(/\.dat\./);
+    await fe.sql(`RESTORE SNAPSHOT sales.rows FROM bucket ON (orders AS back) ${properties}`);
+    await until('a task has failed', async () => (await restore())['TaskErrMsg'] !== '');
+    expect(await restore()).toMatchObject({ State: 'COMMITTING', TaskErrMsg: expect.stringContaining('No such file') });
+    await fe.sql('CANCEL RESTORE FROM sales');
+  });
+
   it('repeats an upload that fails until somebody cancels it', async () => {
     await fe.sql('BACKUP SNAPSHOT sales.refused TO bucket');
     await s3.stop();

@@ -81,9 +81,6 @@ export const showsAlteredVolumes = (release: string): boolean => !isAtLeast(rele
 export const showsRepositoryKeys = (release: string): boolean =>
   !isAtLeast(release, '4.0.4') && !(seriesOf(release) === '3.5' && isAtLeast(release, '3.5.12'));
 
-/** From 4.2 on, a restore fails if the bucket lacks a file. Before, it succeeds, and the rows are gone. */
-export const findsMissingFiles = (release: string): boolean => isAtLeast(release, '4.2.0');
-
 /** From 4.1.2 on, CREATE and ALTER STORAGE VOLUME fail if the FE cannot write to the volume. */
 export const asksBuckets = (release: string): boolean => isAtLeast(release, '4.1.2');
 

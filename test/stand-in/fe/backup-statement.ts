@@ -17,6 +17,8 @@ export type BackupStatement =
       readonly repository: string;
       /** null for the whole database. */
       readonly tables: readonly string[] | null;
+      /** Seconds. */
+      readonly timeout: number;
     }
   | { readonly kind: 'cancelBackup'; readonly database: string }
   | {
@@ -29,6 +31,7 @@ export type BackupStatement =
       readonly tables: readonly { readonly from: string; readonly to: string }[] | null;
       readonly timestamp: string;
       readonly replicas: number;
+      readonly timeout: number;
     }
   | { readonly kind: 'cancelRestore'; readonly database: string }
   /** `force`: also one that this cluster has not made, or that a broken job has left. */
@@ -36,6 +39,7 @@ export type BackupStatement =
 
 export type BackupQuestion =
   | { readonly kind: 'showRepositories' }
+  | { readonly kind: 'partitionVersions'; readonly database: string }
   /** null for all databases. */
   | { readonly kind: 'showBackup' | 'showRestore'; readonly database: string | null }
   | { readonly kind: 'showSnapshot'; readonly repository: string; readonly name: string };
@@ -59,11 +63,16 @@ const grammar: readonly (readonly [
   [`DROP REPOSITORY (${id})`, ([repository = '']) => ({ kind: 'dropRepository', repository: bare(repository) })],
   ['SHOW REPOSITORIES', () => ({ kind: 'showRepositories' })],
   [
-    `BACKUP SNAPSHOT (${id})\\.(${id}) TO (${id})(?: ON ?\\( ?(${id}(?: ?, ?${id})*) ?\\))?`,
-    ([database = '', name = '', repository = '', tables]) => ({
+    `BACKUP SNAPSHOT (${id})\\.(${id}) TO (${id})(?: ON ?\\( ?(${id}(?: ?, ?${id})*) ?\\))?(?: PROPERTIES ?(\\(.*\\)))?`,
+    ([database = '', name = '', repository = '', tables, properties = '']) => ({
       ...{ kind: 'backup', database: bare(database), name: bare(name), repository: bare(repository) },
-      tables: tables === undefined ? null : tables.split(/\s*,\s*/).map(bare),
+      tables: tables?.match(new RegExp(id, 'g'))?.map(bare) ?? null,
+      timeout: timeoutIn(properties),
     }),
+  ],
+  [
+    `SELECT TABLE_NAME, PARTITION_NAME, PARTITION_ID, VISIBLE_VERSION, DATA_SIZE, REPLICATION_NUM, IS_TEMP FROM information_schema\\.partitions_meta WHERE DB_NAME = (${text}) ORDER BY PARTITION_ID`,
+    ([database = '']) => ({ kind: 'partitionVersions', database: bare(database) }),
   ],
   [`CANCEL BACKUP FROM (${id})`, ([database = '']) => ({ kind: 'cancelBackup', database: bare(database) })],
   [
@@ -81,6 +90,7 @@ const grammar: readonly (readonly [
       return {
         ...{ kind: 'restore', database: bare(database), name: bare(name), repository: bare(repository) },
         ...{ tables: tables === undefined ? null : renamed(tables), timestamp, replicas: Number(replicas) },
+        timeout: timeoutIn(properties),
       };
     },
   ],
@@ -102,6 +112,8 @@ const compiled = grammar.map(([pattern, make, since = '0']) => {
   const source = pattern.replaceAll(' ?', '\\s*').replaceAll(' ', '\\s+');
   return [new RegExp(`^\\s*${source}\\s*;?\\s*$`, 'is'), make, since] as const;
 });
+
+const timeoutIn = (properties: string): number => Number(pairs(properties)['timeout'] ?? 86_400);
 
 /** `orders AS copy, items` */
 const renamed = (list: string) =>

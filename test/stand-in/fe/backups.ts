@@ -1,14 +1,27 @@
 import { now, timeIn } from '../process/clock.ts';
 import { scaled } from '../process/pace.ts';
 import type { BackupStatement } from './backup-statement.ts';
-import { askBucket, writeObject } from './bucket-access.ts';
+import { askBucket, listObjects, writeObject } from './bucket-access.ts';
 import type { ClusterState } from './cluster-state.ts';
 import type { FrontendProcess } from './frontend-process.ts';
+import { partitionOf } from './partition-rows.ts';
 import { mayExport } from './privileges.ts';
 import { definedTables } from './replicas.ts';
-import { folderOf, isBucket } from './repositories.ts';
+import { isBucket, type Repository, repositoryOf, snapshotFolder } from './repositories.ts';
 import type { Table } from './rows.ts';
+import { infoFiles, type Snapshot, type SnapshotTable, tabletFiles } from './snapshot-files.ts';
 import { analyzing, SqlError } from './sql-error.ts';
+import type { WrittenTable } from './written-tables.ts';
+
+/** The leader moves a job by one of them in each round. */
+const STATES = [
+  ...['PENDING', 'SNAPSHOTING', 'UPLOAD_SNAPSHOT', 'UPLOADING', 'SAVE_META', 'UPLOAD_INFO', 'FINISHED'],
+] as const;
+
+/** A table at the moment of a snapshot. `__meta` has a list of them. */
+export interface KeptTable extends Omit<SnapshotTable, 'data'> {
+  readonly table: WrittenTable;
+}
 
 /** A backup of one database (BackupJob.java). */
 export interface Backup {
@@ -17,17 +30,19 @@ export interface Backup {
   readonly database: string;
   readonly repository: string;
   readonly tables: readonly string[];
-  readonly state: 'PENDING' | 'UPLOADING' | 'UPLOAD_INFO' | 'FINISHED' | 'CANCELLED';
+  /** Empty before the snapshot is taken, and after the end. */
+  readonly kept: readonly KeptTable[];
+  readonly state: (typeof STATES)[number] | 'CANCELLED';
+  /** Seconds. */
+  readonly timeout: number;
   /** Times in ms. */
   readonly created: number;
   readonly finished: number | null;
   readonly status: string;
-  /** The last error of a task, which BEs repeat. */
+  /** The last error of its task, which the BE repeats. It stays when the task succeeds. */
   readonly task_error: string;
   /** The FE that has the last two files on its own disk: a new leader cannot finish the backup. */
   readonly info_on: string | null;
-  /** As RESTORE wants it. */
-  readonly timestamp: string;
   /** The FE in whose metrics it counts, with its start time, because the metrics begin anew then; null: in none. */
   readonly counts_at: string | null;
 }
@@ -55,9 +70,8 @@ export function alterBackups(
     };
     return { ...state, backups: backups.map(one => (one === running ? { ...cancelled, counts_at: null } : one)) };
   }
-  const { name, repository } = statement;
-  if (!state.repositories?.some(one => one.name === repository))
-    throw analyzing(`Repository [${repository}] does not exist`);
+  const { name, repository, timeout } = statement;
+  repositoryOf(state, repository);
   const there = definedTables(state).flatMap(one =>
     one.database === database && one.type === 'OLAP' ? [one.table] : [],
   );
@@ -66,60 +80,49 @@ export function alterBackups(
   const tables = statement.tables ?? there;
   const unknown = tables.find(table => !there.includes(table));
   if (unknown !== undefined) throw analyzing(`Incorrect table name '${unknown}'`);
-  const restores = state.restores?.some(one => one.database === database && one.state === 'DOWNLOADING');
+  const restores = state.restores?.some(one => one.database === database && isRunning(one));
   if (running !== undefined || restores === true)
     throw new SqlError('Can only run one backup or restore job of a database at same time');
   if (backups.some(one => one.repository === repository && one.name === name))
     throw new SqlError(`Snapshot with name '${name}' already exist in repository`);
   const backup: Backup = {
     ...{ id: state.next_id, name, database, repository, tables, state: 'PENDING', created: now(), finished: null },
-    ...{ status: '[OK]', task_error: '', info_on: null, timestamp: '', counts_at: null },
+    ...{ status: '[OK]', task_error: '', info_on: null, counts_at: null, kept: [], timeout },
   };
   return { ...state, next_id: state.next_id + 1, backups: [...backups, backup] };
 }
 
-export const isRunning = ({ state }: Backup): boolean => state !== 'FINISHED' && state !== 'CANCELLED';
-
-const isDue = ({ state, created }: Backup): boolean => state === 'UPLOADING' && now() - created > uploadMs;
-
-/** The file without which a snapshot cannot be restored. */
-export interface SnapshotInfo {
-  readonly database: string;
-  readonly tables: readonly string[];
-  /** Numbers of rows by table. */
-  readonly rows: Readonly<Record<string, number>>;
-}
+/** @param job a backup or a restore */
+export const isRunning = ({ state }: { readonly state: string }): boolean =>
+  state !== 'FINISHED' && state !== 'CANCELLED';
 
 /** Why the files of a backup could not be written, by its id; null if they could. */
 export type Uploads = ReadonlyMap<number, string | null>;
 
-/** Writes the files of every backup whose time has come. The leader does it in the place of the BEs. */
-export async function upload(fe: FrontendProcess, state: ClusterState): Promise<Uploads> {
+/** Writes the files of every backup whose time has come. The leader does it in the place of the BEs too. */
+export async function upload(fe: FrontendProcess, state: ClusterState, leader: string): Promise<Uploads> {
   const done = new Map<number, string | null>();
-  for (const backup of (state.backups ?? []).filter(isDue)) {
-    const { id, name, database, tables } = backup;
-    const repository = state.repositories?.find(one => one.name === backup.repository);
-    if (repository === undefined || !isBucket(repository)) {
-      done.set(id, null);
-      continue;
-    }
-    const folder = `${folderOf(repository)}/__ss_${name}`;
+  for (const backup of state.backups ?? []) {
+    const isLast = backup.state === 'UPLOAD_INFO' && backup.info_on === leader;
+    if (!isLast && (backup.state !== 'UPLOADING' || now() - backup.created <= uploadMs)) continue;
+    const repository = repositoryOf(state, backup.repository);
+    const files = isBucket(repository) ? (isLast ? infoFiles : tabletFiles)(snapshotOf(fe, backup)) : {};
     let refusal: string | null = null;
-    for (const table of tables) {
-      const rows = JSON.stringify(state.databases?.[database]?.[table]?.rows ?? []);
-      refusal ??= await writeObject(fe, repository, `${folder}/__ss_content/${database}/${table}`, rows);
-    }
-    const counts = tables.map(table => [table, state.databases?.[database]?.[table]?.rows.length ?? 0] as const);
-    const info = JSON.stringify({ database, tables, rows: Object.fromEntries(counts) } satisfies SnapshotInfo);
-    refusal ??= await writeObject(fe, repository, `${folder}/__info_${stampOf(backup)}`, info);
-    done.set(id, refusal);
+    for (const [name, text] of Object.entries(files))
+      refusal ??= await writeObject(fe, repository, `${snapshotFolder(repository, backup.name)}${name}`, text);
+    done.set(backup.id, refusal);
   }
   return done;
 }
 
+const snapshotOf = ({ config }: FrontendProcess, { name, database, created, kept }: Backup): Snapshot => ({
+  ...{ name, database, timestamp: stampOf(created), meta: JSON.stringify(kept) },
+  tables: kept.map(({ table: { rows }, ...one }) => ({ ...one, data: rows.length > 0 ? JSON.stringify(rows) : null })),
+  encoding: /-Dfile\.encoding=UTF-8/.test(config.javaOptions) ? 'UTF-8' : 'ASCII',
+});
+
 /** `2026-12-24-01-00-00-123` */
-const stampOf = ({ created }: Pick<Backup, 'created'>): string =>
-  new Date(created).toISOString().replaceAll(/[T:.]/g, '-').replace('Z', '');
+const stampOf = (ms: number): string => new Date(ms).toISOString().replaceAll(/[T:.]/g, '-').replace('Z', '');
 
 /**
  * Runs one round of the leader's work on backups. One that fails goes on counting in the metrics of this FE.
@@ -128,26 +131,41 @@ const stampOf = ({ created }: Pick<Backup, 'created'>): string =>
 export function runBackups(state: ClusterState, leader: string, uploads: Uploads): ClusterState {
   if (state.backups === undefined) return state;
   const next = (backup: Backup): Backup => {
-    const { database, tables, created, info_on } = backup;
-    if (backup.state === 'UPLOAD_INFO' && info_on === leader)
-      return { ...backup, state: 'FINISHED', finished: now(), counts_at: null, timestamp: stampOf(backup) };
     const refusal = uploads.get(backup.id);
-    if (backup.state === 'UPLOADING' && refusal !== undefined)
-      return refusal === null
-        ? { ...backup, state: 'UPLOAD_INFO', info_on: leader, task_error: '' }
-        : { ...backup, task_error: refusal };
-    if (backup.state !== 'PENDING' || now() - created < lookMs) return backup;
-    const counted = { ...backup, counts_at: leader };
-    const there = definedTables(state).flatMap(one => (one.database === database ? [one.table] : []));
-    const gone = tables.find(table => !there.includes(table));
-    return gone === undefined
-      ? { ...counted, state: 'UPLOADING' }
-      : {
-          ...{ ...counted, state: 'CANCELLED', finished: now() },
-          status: `[NOT_FOUND, msg: table ${gone} does not exist]`,
-        };
+    const moved = { ...backup, state: STATES[(STATES as readonly string[]).indexOf(backup.state) + 1] ?? backup.state };
+    switch (backup.state) {
+      case 'PENDING':
+        return now() - backup.created < lookMs ? backup : withSnapshot(state, { ...moved, counts_at: leader });
+      case 'UPLOADING':
+        return refusal === null ? moved : { ...backup, task_error: refusal ?? backup.task_error };
+      case 'SAVE_META':
+        return { ...moved, info_on: leader };
+      case 'UPLOAD_INFO':
+        return refusal === null ? { ...moved, finished: now(), counts_at: null, kept: [] } : backup;
+      default:
+        return isRunning(backup) ? moved : backup;
+    }
   };
   return { ...state, backups: state.backups.map(next) };
+}
+
+function withSnapshot(state: ClusterState, backup: Backup): Backup {
+  const { database, tables } = backup;
+  const there = definedTables(state).flatMap(one => (one.database === database ? [one.table] : []));
+  const gone = tables.find(table => !there.includes(table));
+  if (gone !== undefined)
+    return { ...backup, state: 'CANCELLED', finished: now(), status: `[NOT_FOUND, msg: table ${gone} does not exist]` };
+  const kept = tables.map(name => ({
+    ...{ name, partition: partitionOf(state, { database, table: name }) },
+    table: state.databases?.[database]?.[name] ?? { backends: [], rows: [] },
+  }));
+  return { ...backup, kept };
+}
+
+/** Returns the columns UnfinishedTasks, Progress and TaskErrMsg of a job with one task. */
+export function taskColumns(job: Pick<Backup, 'id' | 'task_error'>, isUnfinished: boolean): readonly string[] {
+  const task = job.id + 1;
+  return [isUnfinished ? `${task}=10001` : '', '', job.task_error === '' ? '' : `[${task}: ${job.task_error}]`];
 }
 
 interface Viewer {
@@ -168,31 +186,33 @@ export function backupRows(state: ClusterState, by: Viewer, database: string | n
     ],
     rows: last.every(maySee)
       ? last.map(one => [
-          ...[String(one.id), one.name, one.database, one.state],
-          ...[one.tables.map(table => `[${one.database}.${table}]`).join(', '), time(one.created)],
-          ...['NULL', 'NULL', time(one.finished), '', '', one.task_error, one.status, '86400'],
+          ...[one.state === 'PENDING' ? '-1' : String(one.id), one.name, one.database, one.state],
+          ...[one.tables.map(table => `[${one.database}.${table} AS ${table}]`).join(', '), time(one.created)],
+          ...['NULL', 'NULL', time(one.finished), ...taskColumns(one, /^(SNAPSHOTING|UPLOADING)$/.test(one.state))],
+          ...[one.status, String(one.timeout)],
         ])
       : [],
   };
 }
 
-/** Rows of SHOW SNAPSHOT for one name: the bucket tells whether it is there. Knows only snapshots of this cluster. */
+/** Rows of SHOW SNAPSHOT for one name (Repository.getSnapshotInfo). */
 export async function snapshotRows(
   fe: FrontendProcess,
   state: ClusterState,
   { repository: of, name }: { readonly repository: string; readonly name: string },
 ): Promise<Table> {
-  const repository = state.repositories?.find(one => one.name === of);
-  if (repository === undefined) throw analyzing(`Repository [${of}] does not exist`);
-  const backup = state.backups?.find(one => one.repository === of && one.name === name);
-  const path = `${folderOf(repository)}/__ss_${name}/__info_${backup?.timestamp}`;
-  const isThere =
-    backup?.state === 'FINISHED' &&
-    (!isBucket(repository) || (await askBucket(fe, repository, 'GET', path).catch(() => null))?.status === 200);
+  const repository = repositoryOf(state, of);
+  const own = state.backups?.find(one => one.repository === of && one.name === name && one.state === 'FINISHED');
+  const [timestamp] = isBucket(repository) ? await stampsIn(fe, repository, name) : [own && stampOf(own.created)];
   return {
     columns: ['Snapshot', 'Timestamp', 'Status'],
-    rows: [[name, isThere ? backup.timestamp : '', isThere ? 'OK' : 'ERROR: No info file found']],
+    rows: [[name, timestamp ?? '', timestamp === undefined ? 'ERROR: no snapshot' : 'OK']],
   };
+}
+
+async function stampsIn(fe: FrontendProcess, repository: Repository, snapshot: string): Promise<string[]> {
+  const names = await listObjects(fe, repository, `${snapshotFolder(repository, snapshot)}__info_`).catch(() => []);
+  return names.flatMap(name => /__info_([\d-]+)\./.exec(name)?.[1] ?? []);
 }
 
 /** Deletes the files of a snapshot, first the one without which RESTORE refuses it. Throws SqlError if it is unknown. */
@@ -201,29 +221,25 @@ export async function dropSnapshot(
   state: ClusterState,
   { repository: of, name, force }: BackupStatement & { readonly kind: 'dropSnapshot' },
 ): Promise<void> {
-  const repository = state.repositories?.find(one => one.name === of);
-  if (repository === undefined) throw analyzing(`Repository [${of}] does not exist`);
+  const repository = repositoryOf(state, of);
   const backup = state.backups?.find(one => one.repository === of && one.name === name);
   // The real text is not known.
   if (backup?.state !== 'FINISHED' && !force) throw new SqlError(`Snapshot '${name}' is not known. Use FORCE`);
-  if (backup === undefined || !isBucket(repository)) return;
-  const folder = `${folderOf(repository)}/__ss_${name}`;
-  const content = backup.tables.map(table => `__ss_content/${backup.database}/${table}`);
-  for (const file of [`__info_${backup.timestamp}`, ...content])
-    await askBucket(fe, repository, 'DELETE', `${folder}/${file}`);
+  if (!isBucket(repository)) return;
+  // `__info` comes first in the order of names.
+  for (const file of await listObjects(fe, repository, snapshotFolder(repository, name)))
+    await askBucket(fe, repository, 'DELETE', file);
 }
 
 /** Rows of SHOW PROC '/tasks' (TasksProcDir.java), for the tasks that the stand-in has. */
-export function taskRows({ backups = [] }: ClusterState): Table {
-  const uploads = String(backups.filter(one => one.state === 'UPLOADING').length);
+export function taskRows({ backups = [], restores = [] }: ClusterState): Table {
+  const jobs = [...backups, ...restores];
+  const tasks = { MAKE_SNAPSHOT: 'SNAPSHOTING', UPLOAD: 'UPLOADING', DOWNLOAD: 'DOWNLOADING', MOVE: 'COMMITTING' };
+  const row = (type: string, states: readonly string[]) => [
+    ...[type, '0', String(jobs.filter(({ state }) => states.includes(state)).length)],
+  ];
   return {
     columns: ['TaskType', 'FailedNum', 'TotalNum'],
-    rows: [
-      ['MAKE_SNAPSHOT', '0', '0'],
-      ['UPLOAD', '0', uploads],
-      ['DOWNLOAD', '0', '0'],
-      ['MOVE', '0', '0'],
-      ['Total', '0', uploads],
-    ],
+    rows: [...Object.entries(tasks).map(([type, state]) => row(type, [state])), row('Total', Object.values(tasks))],
   };
 }

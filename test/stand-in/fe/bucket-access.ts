@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import { scaled } from '../process/pace.ts';
 import type { HttpAnswer } from '../wire/http-request.ts';
 import { codeOf } from '../wire/json-lines.ts';
-import { askS3 } from '../wire/s3.ts';
+import { askS3, type S3Object } from '../wire/s3.ts';
 import { javaText } from './forward.ts';
 import type { FrontendProcess } from './frontend-process.ts';
 
@@ -16,17 +16,41 @@ export interface BucketFolder {
 }
 
 /** Asks for an object below the folder, from the address of the FE. Rejects with the reason if nobody answers. */
-export async function askBucket(
+export const askBucket = (
   fe: FrontendProcess,
-  { location, params }: BucketFolder,
+  folder: BucketFolder,
   method: 'PUT' | 'GET' | 'DELETE',
   name: string,
   body = '',
+): Promise<HttpAnswer> => send(fe, folder, { method, key: `${placeOf(folder).base}${name}`, body });
+
+/** Returns the names of the first thousand objects below the folder that begin so. Rejects as `askBucket` does. */
+export async function listObjects(fe: FrontendProcess, folder: BucketFolder, prefix: string): Promise<string[]> {
+  const { base } = placeOf(folder);
+  const { body } = await send(fe, folder, { method: 'GET', key: '', prefix: `${base}${prefix}`, body: '' });
+  const keys = [...body.matchAll(/<Key>([^<]*)<\/Key>/g)].map(([, key = '']) => key);
+  return keys.map(key => `${prefix}${key.slice(key.lastIndexOf(prefix) + prefix.length)}`);
+}
+
+function placeOf({ location }: BucketFolder): { readonly bucket: string; readonly base: string } {
+  const [, bucket = '', folder = ''] = /^s3a?:\/\/([^/]+)\/*(.*?)\/*$/is.exec(location) ?? [];
+  return { bucket, base: folder === '' ? '' : `${folder}/` };
+}
+
+interface Request extends Pick<S3Object, 'key' | 'prefix'> {
+  readonly method: 'PUT' | 'GET' | 'DELETE';
+  readonly body: string;
+}
+
+async function send(
+  fe: FrontendProcess,
+  folder: BucketFolder,
+  { method, body, ...asked }: Request,
 ): Promise<HttpAnswer> {
-  const [, bucket = '', folder = ''] = /^s3a?:\/\/([^/]+)\/*(.*?)\/*$/i.exec(location) ?? [];
-  const key = [...(folder === '' ? [] : [folder]), name].join('/');
+  const { params } = folder;
+  const { bucket } = placeOf(folder);
   const { 'aws.s3.access_key': access_key = '', 'aws.s3.secret_key': secret_key = '' } = params;
-  const object = { bucket, key, region: params['aws.s3.region'] || 'us-east-1', access_key, secret_key };
+  const object = { bucket, ...asked, region: params['aws.s3.region'] || 'us-east-1', access_key, secret_key };
   const endpoint = params['aws.s3.endpoint'] || 'amazonaws.com';
   const { hostname, port } = new URL(/^https?:\/\//.test(endpoint) ? endpoint : `http://${endpoint}`);
   if (isIP(hostname) === 0) throw new Error(`${hostname}: Name or service not known`);

@@ -84,6 +84,7 @@ function refuseInvalid(name: string, value: string): void {
 /** The configuration of one FE: fe.conf at its start, then the changes by ADMIN SET, which are only in memory. */
 export class FeConfig {
   readonly run_mode: RunMode;
+  readonly javaOptions: string;
   readonly #values = new Map<string, string>();
   readonly #known: readonly (readonly [name: string, key: Key])[];
 
@@ -107,6 +108,7 @@ export class FeConfig {
       throw new BadValue(`Invalid run_mode "${this.get('run_mode')}". ${candidates}`);
     }
     this.run_mode = mode;
+    this.javaOptions = conf.get('JAVA_OPTS') ?? '';
   }
 
   get(name: string): string {

@@ -53,7 +53,7 @@ async function beat(fe: FrontendProcess, repaired: readonly number[]): Promise<v
     Promise.all(state.backends.map(async be => [be.id, await askBackend(fe, be)] as const)),
   ]);
   const seen = new Map<string | number, Seen | Failure>([...frontends, ...backends]);
-  const [uploads, downloads] = [await upload(fe, state), await download(fe, state)];
+  const [uploads, downloads] = [await upload(fe, state, processOf(fe)), await download(fe, state)];
   await fe.replication.change(now => {
     const moved = moveTablets(record(now, seen), fe.config, repaired);
     return runRestores(runBackups(moved, processOf(fe), uploads), downloads);

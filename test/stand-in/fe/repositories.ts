@@ -4,7 +4,7 @@ import { type BucketFolder, writeObject } from './bucket-access.ts';
 import type { ClusterState } from './cluster-state.ts';
 import type { FrontendProcess } from './frontend-process.ts';
 import type { Table } from './rows.ts';
-import { SqlError } from './sql-error.ts';
+import { analyzing, SqlError } from './sql-error.ts';
 
 /** A place for backups (Repository.java). */
 export interface Repository extends BucketFolder {
@@ -14,7 +14,17 @@ export interface Repository extends BucketFolder {
   readonly created: number;
 }
 
-export const folderOf = ({ name }: Pick<Repository, 'name'>): string => `__starrocks_repository_${name}`;
+const folderOf = ({ name }: Pick<Repository, 'name'>): string => `__starrocks_repository_${name}`;
+
+export const snapshotFolder = (repository: Repository, snapshot: string): string =>
+  `${folderOf(repository)}/__ss_${snapshot}/`;
+
+/** Throws SqlError if there is none of this name. */
+export function repositoryOf({ repositories }: ClusterState, name: string): Repository {
+  const found = repositories?.find(one => one.name === name);
+  if (found === undefined) throw analyzing(`Repository [${name}] does not exist`);
+  return found;
+}
 
 /** The stand-in speaks only S3, and believes every other storage. */
 export const isBucket = ({ location }: BucketFolder): boolean => /^s3a?:/i.test(location);

@@ -1,50 +1,83 @@
 import { now, timeIn } from '../process/clock.ts';
 import { scaled } from '../process/pace.ts';
-import { findsMissingFiles } from '../releases.ts';
 import type { BackupStatement } from './backup-statement.ts';
-import type { SnapshotInfo } from './backups.ts';
-import { askBucket } from './bucket-access.ts';
+import { isRunning, type KeptTable, taskColumns } from './backups.ts';
+import { askBucket, listObjects } from './bucket-access.ts';
 import type { ClusterState } from './cluster-state.ts';
 import type { FrontendProcess } from './frontend-process.ts';
-import { folderOf, isBucket } from './repositories.ts';
+import { isBucket, repositoryOf, snapshotFolder } from './repositories.ts';
 import type { Table } from './rows.ts';
-import { analyzing, SqlError } from './sql-error.ts';
-import { type ReadTable, restoredTable } from './written-tables.ts';
+import { ROWSET, tabletFolder } from './snapshot-files.ts';
+import { SqlError } from './sql-error.ts';
+import { restoredTable, type WrittenTable } from './written-tables.ts';
 
 type Statement = BackupStatement & { readonly kind: 'restore' };
+
+/** The leader moves a job by one of them in each round. */
+const STATES = ['PENDING', 'SNAPSHOTING', 'DOWNLOAD', 'DOWNLOADING', 'COMMIT', 'COMMITTING', 'FINISHED'] as const;
+/** The journal lacks the states in which BEs work, so other FEs show the one before. */
+const ON_OTHERS: Readonly<Record<string, string>> = {
+  SNAPSHOTING: 'PENDING',
+  DOWNLOADING: 'DOWNLOAD',
+  COMMITTING: 'COMMIT',
+};
 
 /** Tables that come back from a bucket into one database (RestoreJob.java). */
 export interface Restore extends Omit<Statement, 'kind'> {
   readonly id: number;
-  readonly state: 'DOWNLOADING' | 'FINISHED' | 'CANCELLED';
+  readonly state: (typeof STATES)[number] | 'CANCELLED';
   /** Times in ms. */
   readonly created: number;
   readonly finished: number | null;
   readonly status: string;
+  /** The last error of its task, which the BE repeats for ever. */
+  readonly task_error: string;
+  /** The tables that it has made. */
+  readonly made: readonly string[];
 }
 
 const downloadMs = scaled(20_000);
 
-const infoOf = async (
-  fe: FrontendProcess,
-  state: ClusterState,
-  { repository: of, name, timestamp }: Statement | Restore,
-) => {
-  const repository = state.repositories?.find(one => one.name === of);
-  if (repository === undefined) throw analyzing(`Repository [${of}] does not exist`);
-  const folder = `${folderOf(repository)}/__ss_${name}`;
-  const answer = isBucket(repository) ? await askBucket(fe, repository, 'GET', `${folder}/__info_${timestamp}`) : null;
-  if (answer?.status !== 200) {
-    throw new SqlError(
-      `Failed to get info of snapshot '${name}' because: NOT_FOUND. Maybe specified wrong backup timestamp`,
-    );
-  }
-  return { repository, folder, info: JSON.parse(answer.body) as SnapshotInfo };
-};
+/** A snapshot as the bucket has it. */
+interface Found {
+  /** `s3://…/__ss_NAME/` */
+  readonly address: string;
+  /** Below that. */
+  readonly files: readonly string[];
+  readonly tables: readonly (KeptTable & { readonly to: string })[];
+}
 
-/** Throws SqlError if the bucket has no such snapshot. */
+/** Throws SqlError if the bucket has no such snapshot, or that has no such tables. */
+async function find(fe: FrontendProcess, state: ClusterState, job: Statement | Restore): Promise<Found> {
+  const repository = repositoryOf(state, job.repository);
+  const folder = snapshotFolder(repository, job.name);
+  const address = `${repository.location}/${folder}`;
+  const files = (isBucket(repository) ? await listObjects(fe, repository, folder) : []).map(name =>
+    name.slice(folder.length),
+  );
+  const read = async (name: string) => {
+    const file = files.find(one => one.startsWith(`${name}.`));
+    if (file !== undefined) return JSON.parse((await askBucket(fe, repository, 'GET', `${folder}${file}`)).body);
+    throw new SqlError(
+      `Failed to get info of snapshot '${job.name}' because: Expected one file with path: ${address}${name}. get: 0. Maybe specified wrong backup timestamp`,
+    );
+  };
+  const named = Object.keys((await read(`__info_${job.timestamp}`)).backup_objects);
+  const kept: readonly KeptTable[] = await read('__meta');
+  const tables = (job.tables ?? named.map(name => ({ from: name, to: name }))).map(({ from, to }) => {
+    if (!named.includes(from)) throw new SqlError(`Table ${from} does not exist in snapshot ${job.name}`);
+    const table = kept.find(({ name }) => name === from);
+    if (table !== undefined) return { ...table, to };
+    throw new SqlError(
+      'Cannot invoke "com.starrocks.catalog.Table.isSupportBackupRestore()" because "remoteTbl" is null',
+    );
+  });
+  return { address, files, tables };
+}
+
+/** Throws SqlError if the bucket has no such snapshot, or that has no such tables. */
 export async function checkSnapshot(fe: FrontendProcess, state: ClusterState, statement: Statement): Promise<void> {
-  await infoOf(fe, state, statement);
+  await find(fe, state, statement);
 }
 
 export function alterRestores(
@@ -54,40 +87,45 @@ export function alterRestores(
 ): ClusterState {
   const { restores = [] } = state;
   const { database } = statement;
-  const running = restores.find(one => one.database === database && one.state === 'DOWNLOADING');
+  const last = restores.findLast(one => one.database === database);
   if (statement.kind === 'cancelRestore') {
-    if (running === undefined) throw new SqlError('No restore job is currently running');
-    const end = { state: 'CANCELLED' as const, finished: now(), status: '[COMMON_ERROR, msg: user cancelled]' };
-    return { ...state, restores: restores.map(one => (one === running ? { ...one, ...end } : one)) };
+    if (last === undefined) throw new SqlError('No restore is currently running');
+    if (!isRunning(last))
+      throw new SqlError(
+        `Failed to cancel job: Job with label ${last.name} can not be cancelled. state: ${last.state}`,
+      );
+    const end = cancelled(last, `user cancelled, current state: ${last.state}`);
+    return { ...state, restores: restores.map(one => (one === last ? end : one)) };
   }
-  if (running !== undefined || isBusy)
+  if ((last !== undefined && isRunning(last)) || isBusy)
     throw new SqlError('Can only run one backup or restore job of a database at same time');
   const { kind: _, ...job } = statement;
   const restore: Restore = {
-    ...{ ...job, id: state.next_id, state: 'DOWNLOADING', created: now(), finished: null, status: '[OK]' },
+    ...{ ...job, id: state.next_id, state: 'PENDING', created: now(), finished: null },
+    ...{ status: '[OK]', task_error: '', made: [] },
   };
   const databases = { [database]: {}, ...state.databases };
   return { ...state, databases, next_id: state.next_id + 1, restores: [...restores, restore] };
 }
 
-/** Each table by its new name. Or why the job fails. */
-export type Downloads = ReadonlyMap<number, Readonly<Record<string, ReadTable>> | string>;
+const cancelled = (restore: Restore, why: string): Restore => ({
+  ...{ ...restore, state: 'CANCELLED', finished: now() },
+  status: `[COMMON_ERROR, msg: ${why}]`,
+});
 
-/** Reads the files of every restore whose time has come. */
+/** Each table by its new name, or the error of the task. */
+type Download = Readonly<Record<string, WrittenTable>> | string;
+export type Downloads = ReadonlyMap<number, Download>;
+
+/** Does the task of every restore whose time has come. */
 export async function download(fe: FrontendProcess, state: ClusterState): Promise<Downloads> {
-  const done = new Map<number, Readonly<Record<string, ReadTable>> | string>();
-  const due = (state.restores ?? []).filter(one => one.state === 'DOWNLOADING' && now() - one.created > downloadMs);
-  for (const restore of due) {
+  const done = new Map<number, Download>();
+  for (const restore of state.restores ?? []) {
+    if (!/^(DOWNLOADING|COMMITTING)$/.test(restore.state) || now() - restore.created <= downloadMs) continue;
     try {
-      const { repository, folder, info } = await infoOf(fe, state, restore);
-      const tables: Record<string, ReadTable> = {};
-      for (const { from, to } of restore.tables ?? info.tables.map(name => ({ from: name, to: name }))) {
-        const path = `${folder}/__ss_content/${info.database}/${from}`;
-        const { status, body } = await askBucket(fe, repository, 'GET', path);
-        if (status !== 200 && findsMissingFiles(fe.release)) throw new Error(`missing file ${path}`);
-        tables[to] = status === 200 ? { rows: JSON.parse(body), lost: 0 } : { rows: [], lost: info.rows[from] ?? 0 };
-      }
-      done.set(restore.id, tables);
+      const found = await find(fe, state, restore);
+      const [error] = found.tables.flatMap(table => lostFile(found, table, restore) ?? []);
+      done.set(restore.id, error ?? Object.fromEntries(found.tables.map(({ to, table }) => [to, table])));
     } catch (error) {
       done.set(restore.id, error instanceof Error ? error.message : String(error));
     }
@@ -95,44 +133,75 @@ export async function download(fe: FrontendProcess, state: ClusterState): Promis
   return done;
 }
 
-/** Writes what has been read into tables, over those that are there. */
+/** Returns what a BE says about a file that the bucket lacks. It misses no `.dcgs_snapshot`. */
+function lostFile({ address, files }: Found, kept: KeptTable, { id, state }: Restore): string | null {
+  const folder = tabletFolder(kept);
+  const own = files.filter(name => name.startsWith(`${folder}/`));
+  if (state === 'DOWNLOADING') return own.length === 0 ? `get nothing from remote path: ${address}${folder}` : null;
+  const local = `/opt/starrocks/be/storage/snapshot/${id}`;
+  const end = `,Fail to move dir=${local} tablet id=${id}`;
+  if (!own.some(name => name.includes('.hdr.'))) return `fail to find header or meta file${end}`;
+  const lacksData = kept.table.rows.length > 0 && !own.some(name => name.includes('.dat.'));
+  return lacksData ? `${local}/${ROWSET}_0.dat: No such file or directory${end}` : null;
+}
+
+/** Runs one round of the leader's work on restores. At the end, a job writes over the tables that are there. */
 export function runRestores(state: ClusterState, downloads: Downloads): ClusterState {
   let { databases = {} } = state;
   const restores = (state.restores ?? []).map((restore): Restore => {
+    if (!isRunning(restore)) return restore;
     const read = downloads.get(restore.id);
-    if (read === undefined || restore.state !== 'DOWNLOADING') return restore;
+    const moved = {
+      ...restore,
+      state: STATES[(STATES as readonly string[]).indexOf(restore.state) + 1] ?? restore.state,
+    };
+    if (!/^(DOWNLOADING|COMMITTING)$/.test(restore.state)) return moved;
+    if (typeof read !== 'object') return { ...restore, task_error: read ?? restore.task_error };
+    if (restore.state === 'DOWNLOADING') return moved;
     try {
-      if (typeof read === 'string') throw new Error(read);
-      const tables = Object.entries(read).map(([name, rows]) => [name, restoredTable(state, restore.replicas, rows)]);
+      const tables = Object.entries(read).map(([name, kept]) => [
+        name,
+        restoredTable(state, restore.replicas, { ...kept, lost: 0 }),
+      ]);
       databases = {
         ...databases,
         [restore.database]: { ...databases[restore.database], ...Object.fromEntries(tables) },
       };
-      return { ...restore, state: 'FINISHED', finished: now() };
+      return { ...moved, finished: now(), made: Object.keys(read) };
     } catch (error) {
-      const why = error instanceof Error ? error.message : String(error);
-      return { ...restore, state: 'CANCELLED', finished: now(), status: `[COMMON_ERROR, msg: ${why}]` };
+      return cancelled(restore, error instanceof Error ? error.message : String(error));
     }
   });
   return state.restores === undefined ? state : { ...state, databases, restores };
 }
 
+interface Viewer {
+  readonly zone: string;
+  /** Every FE answers by itself, and only the leader knows the tasks. */
+  readonly isLeader: boolean;
+}
+
 /** Rows of SHOW RESTORE: the last of each database. */
-export function restoreRows({ restores = [] }: ClusterState, zone: string, database: string | null): Table {
+export function restoreRows({ restores = [] }: ClusterState, by: Viewer | string, database: string | null): Table {
+  const { zone, isLeader } = typeof by === 'string' ? { zone: by, isLeader: true } : by;
   const all = restores.filter(one => database === null || one.database === database);
   const last = [...new Map(all.map(one => [one.database, one])).values()];
   const time = (ms: number | null): string => (ms === null ? 'NULL' : timeIn(zone, ms));
   return {
     columns: [
-      ...'JobId Label Timestamp DbName State AllowLoad ReplicationNum RestoreObjs CreateTime MetaPreparedTime'.split(
-        ' ',
-      ),
-      ...'SnapshotFinishedTime DownloadFinishedTime FinishedTime UnfinishedTasks Progress TaskErrMsg Status'.split(' '),
-      'Timeout',
+      ...'JobId Label Timestamp DbName State AllowLoad ReplicationNum RestoreObjs CreateTime'.split(' '),
+      ...'MetaPreparedTime SnapshotFinishedTime DownloadFinishedTime FinishedTime UnfinishedTasks'.split(' '),
+      ...'Progress TaskErrMsg Status Timeout'.split(' '),
     ],
-    rows: last.map(one => [
-      ...[String(one.id), one.name, one.timestamp, one.database, one.state, 'false', String(one.replicas), ''],
-      ...[time(one.created), 'NULL', 'NULL', 'NULL', time(one.finished), '', '', '', one.status, '86400'],
-    ]),
+    rows: last.map(one => {
+      const state = isLeader ? one.state : (ON_OTHERS[one.state] ?? one.state);
+      return [
+        ...[state === 'PENDING' ? '-1' : String(one.id), one.name, one.timestamp, one.database, state, 'false'],
+        ...[String(one.replicas), one.tables?.map(({ from }) => from).join(', ') ?? one.made.join(', ')],
+        ...[time(one.created), 'NULL', 'NULL', 'NULL', time(one.finished)],
+        ...(isLeader ? taskColumns(one, state in ON_OTHERS) : ['', '', '']),
+        ...[one.status, String(one.timeout)],
+      ];
+    }),
   };
 }

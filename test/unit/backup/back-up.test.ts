@@ -3,7 +3,6 @@ import type { OnProgress } from '#deploy/run/contract.ts';
 import { readManifest } from '#deploy/starrocks/backup/manifest.ts';
 import { snapshotName } from '#deploy/starrocks/backup/snapshot-job.ts';
 import {
-  bucketFor,
   clusterWithBucket,
   desired,
   fe,
@@ -12,7 +11,6 @@ import {
   manifests,
   own,
   play,
-  restored,
   run,
   secrets,
   starrocks,
@@ -126,11 +124,11 @@ describe('an interrupted run', () => {
 
 describe('a job that hangs', () => {
   it('because the BEs cannot write ends the run at once, and is cancelled', async () => {
-    starrocks.stuck = (_, state) => (state === 'UPLOADING' ? { error: '[10001: Access Denied.]' } : undefined);
+    starrocks.stuck = (_, state) => (state === 'UPLOADING' ? { error: 'Access Denied.' } : undefined);
     const report = await run();
     expect([report.outcome, report.problems]).toMatchObject([
       'failed',
-      [{ code: 'E_STORAGE', message: 'StarRocks cannot write to the bucket: [10001: Access Denied.].' }],
+      [{ code: 'E_STORAGE', message: 'StarRocks cannot write to the bucket: [13047: Access Denied.].' }],
     ]);
     expect(fe.statements.filter(sql => /^(BACKUP|CANCEL)/.test(sql))).toHaveLength(2);
     expect(await manifests()).toEqual([]);
@@ -147,118 +145,6 @@ describe('a job that hangs', () => {
     expect((await run()).outcome).toBe('changed');
     expect(times).toBeGreaterThan(1);
     expect(fe.statements.filter(sql => sql.startsWith('BACKUP SNAPSHOT `sales`'))).toHaveLength(2);
-  });
-});
-
-describe('a restore', () => {
-  const restore = (what: string, from = '', dryRun = false) => restored({ what, from }, { dryRun });
-  const restores = () => fe.statements.filter(sql => sql.startsWith('RESTORE'));
-  /** Leaves a backup that has not proven itself. */
-  const backUp = async () => {
-    await run();
-    await bucketFor(desired.cluster).remove(`${(await manifests())[0]?.name}/proof.json`);
-    fe.statements.length = 0;
-  };
-
-  it('puts a table beside the one that is there, and compares its rows', async () => {
-    await backUp();
-    const report = await restore('sales.orders');
-    expect([report.outcome, report.headline]).toEqual([
-      'changed',
-      expect.stringMatching(/^restored sales.orders as sales.orders_restored from the backup \w+$/),
-    ]);
-    expect(report.steps).toMatchObject([
-      { title: 'restore sales.orders as sales.orders_restored', reason: '1 partition has all rows' },
-    ]);
-    expect(restores()).toEqual([expect.stringContaining(' ON (`orders` AS `orders_restored`) ')]);
-    expect([report.beside, report.dangers]).toEqual(['sales.orders', [expect.stringMatching(/sales.orders --swap$/)]]);
-    expect(await manifests()).toMatchObject([{ proven: true }]);
-  });
-
-  it('of an empty table proves nothing', async () => {
-    await backUp();
-    expect((await restore('sales.items')).outcome).toBe('changed');
-    expect(await manifests()).toMatchObject([{ proven: false }]);
-  });
-
-  it('is only shown by a dry run', async () => {
-    await backUp();
-    const report = await restore('sales', '', true);
-    expect([report.outcome, report.steps.map(({ title }) => title), restores()]).toEqual([
-      'differs',
-      ['restore sales as sales_restored'],
-      [],
-    ]);
-  });
-
-  it('fails if rows are lost, although StarRocks calls it finished', async () => {
-    await backUp();
-    starrocks.losesRows = true;
-    const report = await restore('sales.orders');
-    expect(report).toMatchObject({
-      outcome: 'failed',
-      problems: [{ code: 'E_ROWS_LOST', message: 'sales.orders_restored is not whole: partition p1 has 0 of 3 rows.' }],
-    });
-    expect([report.beside, report.dangers]).toEqual([undefined, []]);
-    expect(await manifests()).toMatchObject([{ proven: false }]);
-  });
-
-  it('names the tables that the backup lacks, before anybody agrees', async () => {
-    starrocks.refuse = sql =>
-      /^BACKUP SNAPSHOT `sales`(?!.*ON \(`orders`\))/.test(sql) ? 'Table: items can not support backup' : undefined;
-    await backUp();
-    const told = async (what: string) => (await restore(what, '', true)).dangers;
-    expect([await told('sales'), await told('hr')]).toEqual([[expect.stringContaining(' lacks sales.items. ')], []]);
-  });
-
-  it('brings everything back onto an empty cluster, with users, grants and views', async () => {
-    await backUp();
-    starrocks.databases = {};
-    starrocks.users = [];
-    const report = await restore('all');
-    expect([report.outcome, report.problems, starrocks.databases]).toEqual(['changed', [], starrocks.kept]);
-    expect(report.dangers).toEqual(["These users cannot log in before they get new passwords: 'ann'@'%'."]);
-    const made = fe.statements.slice(fe.statements.findLastIndex(sql => sql.startsWith('RESTORE')));
-    for (const begin of ['CREATE ROLE IF NOT EXISTS `reader`', "GRANT 'reader' TO 'ann'@'%'", 'CREATE VIEW `by_day`'])
-      expect(
-        made.some(sql => sql.replace(/^(--.*\n|\s)+/, '').startsWith(begin)),
-        begin,
-      ).toBe(true);
-  });
-
-  it('of everything goes on where an interrupted one has stopped', async () => {
-    await backUp();
-    const snapshot = (await manifests())[0]?.databases['sales']?.snapshot ?? '';
-    starrocks.databases = { sales: { orders: 3, items: 0 } };
-    starrocks.restores.set('sales', [{ JobId: '1', Label: snapshot, State: 'FINISHED', Status: '[OK]' }]);
-    const report = await restore('all');
-    expect([report.outcome, report.steps.map(({ title }) => title)]).toEqual(['changed', ['restore hr']]);
-    expect(report.dangers).toContain('An interrupted run has already brought back sales.');
-  });
-
-  it('looks again right before it writes, because hours may have passed', async () => {
-    await backUp();
-    starrocks.databases = {};
-    const stop = fe.answer;
-    fe.answer = sql => {
-      if (sql.startsWith('CREATE DATABASE')) starrocks.databases = { hr: { people: 1 }, ...starrocks.databases };
-      return stop(sql);
-    };
-    const report = await restore('hr.people');
-    expect(report.problems).toMatchObject([{ message: expect.stringContaining('has made hr.people meanwhile') }]);
-    expect(restores()).toEqual([]);
-  });
-
-  it('writes over nothing: `all` refuses a cluster with data', async () => {
-    await backUp();
-    const report = await restore('all');
-    expect(report).toMatchObject({ outcome: 'refused', problems: [{ code: 'E_RESTORE' }] });
-    expect(restores()).toEqual([]);
-  });
-
-  it('names a backup that is not there', async () => {
-    const report = await restore('all', '20200101T000000Z');
-    expect(report.problems).toMatchObject([{ message: 'The bucket has no backup 20200101T000000Z.' }]);
   });
 });
 

@@ -1,6 +1,9 @@
 import { isProofDatabase } from '#deploy/starrocks/backup/proof-database.ts';
 import type { SqlRow } from '#deploy/starrocks/rows.ts';
+import { parseBackupStatement } from '../../stand-in/fe/backup-statement.ts';
+import { infoFiles, type SnapshotTable, tabletFiles } from '../../stand-in/fe/snapshot-files.ts';
 import { renamed } from '../../stand-in/fe/written-tables.ts';
+import { askS3 } from '../../stand-in/wire/s3.ts';
 import type { Answer } from '../starrocks/fake-fe.ts';
 
 type Job = Record<
@@ -8,7 +11,26 @@ type Job = Record<
   string
 >;
 
-const STEPS = ['PENDING', 'SNAPSHOTING', 'UPLOADING', 'UPLOAD_INFO', 'FINISHED'];
+const STEPS = ['PENDING', 'SNAPSHOTING', 'UPLOAD_SNAPSHOT', 'UPLOADING', 'SAVE_META', 'UPLOAD_INFO', 'FINISHED'];
+const TIMESTAMP = '2026-12-24-01-00-00-123';
+/** The only task of a job. */
+const TASK = 13_047;
+
+interface Repository {
+  readonly repository: string;
+  readonly location: string;
+  readonly params: Readonly<Record<string, string>>;
+}
+
+/** Writes an object below the folder of a repository. */
+async function put({ repository, location, params }: Repository, name: string, text: string): Promise<void> {
+  const [bucket = '', ...folder] = location.replace(/^s3:\/\/|\/$/g, '').split('/');
+  const { hostname: host, port } = new URL(params['aws.s3.endpoint'] ?? '');
+  const { 'aws.s3.access_key': access_key = '', 'aws.s3.secret_key': secret_key = '' } = params;
+  const key = [...folder, `__starrocks_repository_${repository}`, name].join('/');
+  const object = { bucket, key, region: 'us-east-1', access_key, secret_key };
+  await askS3({ host, port: Number(port), from: host }, 'PUT', object, 30_000, text);
+}
 
 const GRANTS: Readonly<Record<string, SqlRow[]>> = {
   'ROLE `reader`': [
@@ -23,6 +45,19 @@ export class FakeBackups {
   databases: Record<string, Record<string, number>> = { sales: { orders: 3, items: 0 }, hr: { people: 7 } };
   readonly jobs = new Map<string, Job>();
   repository: string | null = null;
+  #place: Repository | null = null;
+  /** `file.encoding` of the leader. */
+  encoding: 'ASCII' | 'UTF-8' = 'UTF-8';
+  /** Tables by the name of their snapshot. */
+  readonly #taken = new Map<string, readonly SnapshotTable[]>();
+  /** By snapshot and state, whether the files of that state are in the bucket. */
+  readonly #written = new Map<string, boolean>();
+  #asked = 0;
+  #partitions = 0;
+  /** Jobs write their files into the bucket. */
+  uploads = false;
+  /** Further rows of partitions_meta, by database. */
+  readonly partitions: Record<string, SqlRow[]> = {};
   readonly restores = new Map<string, SqlRow[]>();
   #jobs = 0;
   /** What a restore brings back. */
@@ -37,12 +72,12 @@ export class FakeBackups {
   losesRows = false;
   /** Values come back as other ones. */
   spoils = false;
-  /** Ids of partitions, by table: an INSERT OVERWRITE changes them. */
-  readonly ids: Record<string, string> = {};
+  /** Ids of partitions, by table, once somebody has asked for them: an INSERT OVERWRITE changes them. */
+  ids: Record<string, string> = {};
   readonly lost = new Set<string>();
   /** What StarRocks says instead of doing it. */
   refuse: (sql: string) => string | undefined = () => undefined;
-  /** Keeps a job in a state; an error is what its row shows. */
+  /** Keeps a job in a state; an error is what its task says, and stays in its row. */
   stuck: (database: string, state: string) => { readonly error: string } | undefined = () => undefined;
 
   readonly answer = (sql: string): Answer => {
@@ -85,11 +120,7 @@ export class FakeBackups {
 
   #counts(sql: string): Answer | undefined {
     const of = /partitions_meta WHERE DB_NAME = '(\w+)'/.exec(sql)?.[1];
-    if (of !== undefined)
-      return Object.entries(this.databases[of] ?? {}).map(([table, rows]) => ({
-        ...{ TABLE_NAME: table, PARTITION_NAME: 'p1', VISIBLE_VERSION: `${rows + 1}`, DATA_SIZE: '12b' },
-        PARTITION_ID: this.ids[`${of}.${table}`] ?? '7',
-      }));
+    if (of !== undefined) return [...this.#tables(of).map(partitionRow), ...(this.partitions[of] ?? [])];
     if (sql.includes('information_schema.cluster_snapshots')) return this.snapshots;
     if (sql.startsWith('DESC ')) return [{ Field: 'id', Type: 'bigint' }];
     const hashed = /^SELECT COUNT\(\*\) AS found, SUM\(.* FROM `(\w+)`\.`(\w+)`/.exec(sql);
@@ -106,13 +137,21 @@ export class FakeBackups {
     );
   }
 
+  #tables(database: string): SnapshotTable[] {
+    return Object.entries(this.databases[database] ?? {}).map(([name, rows]) => {
+      const key = `${database}.${name}`;
+      this.ids[key] ??= `${10_000 + 10 * ++this.#partitions}`;
+      const partition = { name: 'p1', id: Number(this.ids[key]), version: rows + 1 };
+      return { name, partition, data: rows === 0 ? null : 'row\n'.repeat(rows) };
+    });
+  }
+
   #work(sql: string): Answer | undefined {
-    const location = /^CREATE REPOSITORY .* ON LOCATION '([^']+)'/.exec(sql)?.[1];
-    if (location !== undefined) this.repository = location;
-    if (sql.startsWith('DROP REPOSITORY')) this.repository = null;
-    const [, database = '', name] = /^BACKUP SNAPSHOT `(\w+)`\.`(\w+)`/.exec(sql) ?? [];
-    const tables = / ON \((.*)\)$/.exec(sql)?.[1]?.replaceAll('`', '').split(', ');
-    if (name !== undefined) this.begin(database, name, tables && { tables });
+    const statement = parseBackupStatement(sql, '4.1.8');
+    if (statement?.kind === 'createRepository') [this.repository, this.#place] = [statement.location, statement];
+    if (statement?.kind === 'dropRepository') this.repository = null;
+    if (statement?.kind === 'backup')
+      this.begin(statement.database, statement.name, statement.tables === null ? {} : { tables: statement.tables });
     const restore = /^RESTORE SNAPSHOT `(\w+)`\.`(\w+)` FROM `\w+`(?: ON \((.*)\))? PROPERTIES/.exec(sql);
     if (restore !== null) this.#restore(restore.slice(1));
     this.#define(sql);
@@ -124,7 +163,12 @@ export class FakeBackups {
     const asked = /^SHOW BACKUP FROM `(\w+)`/.exec(sql)?.[1];
     if (asked !== undefined) return this.#step(asked);
     const snapshot = /^SHOW SNAPSHOT .* = '(\w+)'/.exec(sql)?.[1];
-    if (snapshot !== undefined) return [{ Snapshot: snapshot, Timestamp: '2026-12-24-01-00-00-123', Status: 'OK' }];
+    if (snapshot !== undefined) {
+      const isThere = this.#written.get(`${snapshot} UPLOAD_INFO`) === true;
+      return [
+        { Snapshot: snapshot, Timestamp: isThere ? TIMESTAMP : '', Status: isThere ? 'OK' : 'ERROR: no snapshot' },
+      ];
+    }
     return /^(SHOW|SELECT)/.test(sql) ? undefined : 'ok';
   }
 
@@ -135,7 +179,10 @@ export class FakeBackups {
     if (table !== undefined) delete this.databases[of]?.[table];
     const [, database = '', one = '', how, other = ''] =
       /^ALTER TABLE `(\w+)`\.`(\w+)` (RENAME|SWAP WITH) `(\w+)`$/.exec(sql) ?? [];
-    if (how !== undefined) this.databases[database] = renamed(this.databases[database] ?? {}, one, other);
+    if (how !== undefined) {
+      this.databases[database] = renamed(this.databases[database] ?? {}, one, other);
+      this.ids = renamed(this.ids, `${database}.${one}`, `${database}.${other}`);
+    }
     const dropped = /^DROP DATABASE IF EXISTS `(\w+)`$/.exec(sql)?.[1];
     if (dropped !== undefined) delete this.databases[dropped];
   }
@@ -148,6 +195,7 @@ export class FakeBackups {
     for (const one of tables) {
       const [table = '', to = table] = one.replace(/ PARTITION \(\w+\)/, '').split(' AS ');
       this.databases[database] = { ...this.databases[database], [to]: source[table] ?? 0 };
+      delete this.ids[`${database}.${to}`];
       if (this.losesRows) this.lost.add(`${database}.${to}`);
     }
     this.restores.set(database, [{ JobId: `${++this.#jobs}`, Label: name, State: 'FINISHED', Status: '[OK]' }]);
@@ -158,9 +206,9 @@ export class FakeBackups {
     name: string,
     { state = 'PENDING', tables }: { state?: string; tables?: readonly string[] } = {},
   ): void {
-    const objects = (tables ?? Object.keys(this.databases[database] ?? {})).map(
-      one => `[default_catalog.${database}.${one}]`,
-    );
+    const taken = this.#tables(database).filter(one => tables?.includes(one.name) ?? true);
+    this.#taken.set(name, taken);
+    const objects = taken.map(one => `[${database}.${one.name} AS ${one.name}]`);
     const job = {
       SnapshotName: name,
       BackupObjs: objects.join(', '),
@@ -177,11 +225,38 @@ export class FakeBackups {
   #step(database: string): SqlRow[] {
     const job = this.jobs.get(database);
     if (job === undefined) return [];
-    const shown = { ...job };
     const hold = this.stuck(database, job.State);
-    if (hold !== undefined) return [{ ...shown, TaskErrMsg: hold.error }];
+    if (hold !== undefined && hold.error !== '') job.TaskErrMsg = `[${TASK}: ${hold.error}]`;
+    const shown = { ...job, UnfinishedTasks: /^(SNAPSHOTING|UPLOADING)$/.test(job.State) ? `${TASK}=10001` : '' };
+    if (hold !== undefined) return [shown];
+    // A job that waits for the bucket of the test is not still.
+    if (!this.#hasWritten(database, job)) return [{ ...shown, Progress: `[${TASK}: 0/${++this.#asked}]` }];
     const at = STEPS.indexOf(job.State);
     if (at >= 0) job.State = STEPS[at + 1] ?? 'FINISHED';
     return [shown];
   }
+
+  /** Begins to write the files of the job's state. */
+  #hasWritten(database: string, { SnapshotName: name, State: state }: Job): boolean {
+    const place = this.#place;
+    if (place === null || !/^UPLOAD(ING|_INFO)$/.test(state)) return true;
+    const key = `${name} ${state}`;
+    if (!this.#written.has(key)) {
+      const tables = this.#taken.get(name) ?? [];
+      const snapshot = { name, database, tables, timestamp: TIMESTAMP, meta: 'tables', encoding: this.encoding };
+      const files = Object.entries((state === 'UPLOADING' ? tabletFiles : infoFiles)(snapshot));
+      this.#written.set(key, false);
+      const all = Promise.allSettled(
+        (this.uploads ? files : []).map(([file, text]) => put(place, `__ss_${name}/${file}`, text)),
+      );
+      void all.then(() => this.#written.set(key, true));
+    }
+    return this.#written.get(key) === true;
+  }
 }
+
+const partitionRow = ({ name, partition, data }: SnapshotTable): SqlRow => ({
+  ...{ TABLE_NAME: name, PARTITION_NAME: partition.name, PARTITION_ID: `${partition.id}` },
+  ...{ VISIBLE_VERSION: `${partition.version}`, DATA_SIZE: `${3 * (data?.length ?? 0)}` },
+  ...{ REPLICATION_NUM: '3', IS_TEMP: '0' },
+});

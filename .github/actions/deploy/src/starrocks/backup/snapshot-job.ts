@@ -82,12 +82,13 @@ export function progressOf(job: SqlRow, isStill: boolean): Progress {
 const reasonOf = (status: string): string => /msg: (.*?)\.?\]$/s.exec(status)?.[1] ?? status;
 
 /**
- * Returns those of the tables that a job copies. Its row has `[default_catalog.sales.orders], [default_catalog.sales.items]`.
+ * Returns those of the tables that a job copies. Its row has `[sales.orders AS orders], [sales.items AS items]`.
  */
 export function tablesIn({ BackupObjs: objects = '' }: SqlRow, tables: readonly string[]): string[] {
   const found = new Set<string>();
   for (const object of objects
     .replaceAll('`', '')
+    .replace(/ AS [^\]]*\]/g, ']')
     .replace(/^\[|\]$/g, '')
     .split('], [')) {
     // A name may have dots of its own.
