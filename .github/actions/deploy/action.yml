@@ -71,7 +71,11 @@ inputs:
     required: false
     default: ""
   from:
-    description: "`restore`: name of the backup; empty for the newest"
+    description: "`restore`: name of the backup; empty for the newest. For another cluster: `s3://BUCKET/FOLDER/CLUSTER[/NAME]`, with keys in RESTORE_ACCESS_KEY and RESTORE_SECRET_KEY"
+    required: false
+    default: ""
+  databases:
+    description: "`backup`, and `restore` of `all`: only these databases, separated by commas or blanks"
     required: false
     default: ""
   reason:

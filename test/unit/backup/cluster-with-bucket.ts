@@ -29,12 +29,19 @@ export const locked = new Set<string>();
 /** When jobs were begun, and how many machines were locked then. */
 export const locks: number[] = [];
 
+/** When the FEs were added, in ms. */
+const FOUNDED = Date.parse('2025-06-01T00:00:00Z');
 const rows = transcript('4.1/show-frontends.tsv').map(row =>
-  Object.fromEntries(Object.entries(row).map(([name, value]) => [name, value.replaceAll('10.88.0.1', '10.0.0.')])),
+  Object.fromEntries(
+    Object.entries(row).map(([name, value]) => [
+      name,
+      value.replaceAll('10.88.0.1', '10.0.0.').replace(/_\d{13}$/, `_${FOUNDED}`),
+    ]),
+  ),
 );
-const frontendsOf = (version: string) => rows.map(row => ({ ...row, Version: version }));
-/** `deploys`: another run holds the lock of every machine. */
-export const play = { release: '', deploys: false, keep: 14 };
+const frontendsOf = (version: string) => rows.map(row => ({ ...row, Version: version, ClusterId: play.id }));
+/** `deploys`: another run holds the lock of every machine. `id`: of the cluster. */
+export const play = { release: '', deploys: false, keep: 14, id: '', folder: '' };
 
 /** The stand-in must know what the program says, or a sandbox would test something else. */
 const unknown = new Set<string>();
@@ -59,9 +66,10 @@ export function clusterWithBucket(): void {
 
   beforeEach(async () => {
     starrocks = new FakeBackups();
+    starrocks.uploads = true;
     disks = new FeDisks(deployed(desired).hosts);
-    Object.assign(play, { release: '4.1.8-70d1c24', deploys: false, keep: 14 });
-    folder++;
+    Object.assign(play, { release: '4.1.8-70d1c24', deploys: false, keep: 14, id: '1234586577' });
+    play.folder = `test-${++folder}`;
     fe = await fakeFe(sql => {
       if (sql.startsWith('BACKUP ')) locks.push(locked.size);
       const answer = sql === 'SHOW FRONTENDS' ? frontendsOf(play.release) : starrocks.answer(sql);
@@ -109,7 +117,7 @@ export const desired = { ...others, timeouts: { ...timeouts, lock: 0, image: 0 }
 let folder = 0;
 export function optionsOf(signal: AbortSignal, dryRun: boolean, onProgress: OnProgress): RunOptions {
   const backup = {
-    location: `s3://starrocks/test-${folder}`,
+    location: `s3://starrocks/${play.folder}`,
     properties: { 'aws.s3.endpoint': s3.endpoint },
     secrets: { 'aws.s3.access_key': 'BACKUP_ID', 'aws.s3.secret_key': 'BACKUP_KEY' },
     ...{ every: '1d', prove: '7d', keep: play.keep },
@@ -123,13 +131,13 @@ export const gap = { limitMs: 1000, pauseMs: 20 };
 
 export const nobody: OnProgress = () => undefined;
 
-export async function run({ signal = new AbortController().signal, dryRun = false, onProgress = nobody } = {}) {
-  const options = optionsOf(signal, dryRun, onProgress);
+export async function run(more: Partial<RunOptions> = {}) {
+  const options = { ...optionsOf(new AbortController().signal, false, nobody), ...more };
   return runBackup(options, { pace: quick, connected: new Connected(options, gap) });
 }
 
-export function restored(wanted: Partial<Wanted>, { dryRun = false } = {}) {
-  const options = { ...optionsOf(new AbortController().signal, dryRun, nobody), mode: 'restore' as const };
+export function restored(wanted: Partial<Wanted>, { dryRun = false, ...more }: Partial<RunOptions> = {}) {
+  const options = { ...optionsOf(new AbortController().signal, dryRun, nobody), mode: 'restore' as const, ...more };
   return runRestore(
     options,
     { what: '', from: '', ...wanted },
@@ -150,4 +158,4 @@ export const manifests = (): Promise<Backup[]> => {
   return new Connected(options, gap).bucket.backups();
 };
 
-export const own = () => s3.objects().filter(name => name.startsWith(`test-${folder}/`));
+export const own = () => s3.objects().filter(name => name.startsWith(`${play.folder}/`));

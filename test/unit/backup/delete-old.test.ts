@@ -28,6 +28,22 @@ describe('backups that nobody needs any more', () => {
     expect(days([backup(4, { missing }), backup(3, { missing }), backup(2), backup(1)], 1)).toEqual([1]);
   });
 
+  it('are not replaced by damaged ones, whose proof counts for nothing', () => {
+    const damaged = { why: 'in sales.orders, a.dat is missing', by: 'check' } as const;
+    const all = [backup(5, { damaged }), backup(4), backup(3, { damaged, proven: true }), backup(2, { proven: true })];
+    expect(days(all, 1)).toEqual([3]);
+  });
+
+  it('are never those of another cluster, which replace none either', () => {
+    const foreign = true;
+    expect(days([backup(4, { foreign }), backup(3), backup(2, { foreign }), backup(1)], 1)).toEqual([1]);
+  });
+
+  it('are not replaced by those of fewer databases', () => {
+    const chosen = ['sales'];
+    expect(days([backup(4, { chosen }), backup(3, { chosen }), backup(2), backup(1)], 1)).toEqual([3, 1]);
+  });
+
   it('are not replaced by those of an empty cluster, as after the loss of all machines', () => {
     expect(days([backup(4, { databases: {} }), backup(3, { databases: {} }), backup(2), backup(1)], 1)).toEqual([1]);
   });
@@ -49,7 +65,7 @@ describe('old backups in the bucket', () => {
   /** Days whose manifest is there, and snapshots that have files. */
   const left = async () => ({
     backups: (await manifests()).flatMap(({ name }) => (name.startsWith('202601') ? Number(name.slice(6, 8)) : [])),
-    data: [...new Set(own().flatMap(name => /__ss_(\w+)\/.*\.\w+$/.exec(name)?.[1] ?? []))].sort(),
+    data: [...new Set(own().flatMap(name => /__ss_(sales_\d)\/.*\.\w+$/.exec(name)?.[1] ?? []))].sort(),
   });
 
   beforeEach(() => {

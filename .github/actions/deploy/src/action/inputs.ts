@@ -61,5 +61,7 @@ export function runInput(mode: Verb): RunInput {
     parallelism: Math.max(1, whole('parallelism') ?? 32),
     timeouts: input('timeouts'),
     before: input('before'),
+    databases: input('databases'),
+    from: input('from'),
   };
 }

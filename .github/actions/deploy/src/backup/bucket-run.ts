@@ -12,8 +12,10 @@ import { unreachedProblems } from '../run/unreached-problems.ts';
 import { redactData } from '../safe-text/redact.ts';
 import { checkLogging, makeRepository } from '../starrocks/backup/backup-repository.ts';
 import type { Pace } from '../starrocks/backup/copy-database.ts';
-import { repositoryName } from '../starrocks/backup/manifest.ts';
+import { type Backup, repositoryName } from '../starrocks/backup/manifest.ts';
 import type { ToRestore } from '../starrocks/backup/restore-database.ts';
+import { type ClusterIdentity, identityOf, withOwners } from '../starrocks/backup/whose-backup.ts';
+import { sqlName } from '../starrocks/quoting.ts';
 import { tryStorage } from '../starrocks/try-storage.ts';
 import { bytes } from '../world/gates.ts';
 import { type BackendRow, type ClusterRows, unknown } from '../world/world.ts';
@@ -37,6 +39,8 @@ export class BucketRun {
   readonly problems: Problem[] = [];
   /** Sentences for the reader of the report. */
   readonly notes: string[] = [];
+  /** Sentences about what the run could not do, and a person must. With one, the run ends as `differs`. */
+  readonly undone: string[] = [];
   /** Sentences about things that are not urgent. */
   readonly advice: string[] = [];
   /** The result in one clause. */
@@ -45,8 +49,12 @@ export class BucketRun {
   question: string | null = null;
   /** The table that has a restored one beside it. */
   beside: string | null = null;
+  /** Names of the backups whose files this run has checked. */
+  readonly checked = new Set<string>();
   readonly #steps = new OwnSteps();
   #rows: ClusterRows | null = null;
+  /** The repository that this run has made for the backups of another cluster. */
+  #borrowed: string | null = null;
 
   constructor(options: RunOptions, { pace = PACE, connected = new Connected(options) }: Means = {}) {
     this.options = options;
@@ -63,15 +71,30 @@ export class BucketRun {
     const { machines, sql } = this.connected;
     try {
       await carriedOut(signal, work, problem(interrupted), one => this.problems.push(one));
-      const { started, problems, notes, advice, headline, question, beside } = this;
-      const outcome = this.#steps.outcome(problems, dryRun ? 'differs' : 'changed');
+      await this.#forgetSource();
+      const { started, problems, advice, headline, question, beside } = this;
+      const ended = this.#steps.outcome(problems, dryRun ? 'differs' : 'changed');
+      const isUndone = ended === 'changed' && this.undone.length > 0;
+      const outcome = isUndone ? 'differs' : ended;
+      const notes = [...this.undone, ...this.notes];
       const report = runReport(this.options, machines, { ...newState(), started, problems, notes, advice });
       const own = { outcome, headline, ...(question !== null && { question }), ...(beside !== null && { beside }) };
-      return redactData({ ...report, ...own, steps: this.#steps.all, hosts: [] }, secrets);
+      return redactData(
+        { ...report, ...own, ...(isUndone && { undone: true as const }), steps: this.#steps.all, hosts: [] },
+        secrets,
+      );
     } finally {
       sql.close();
       await leave(machines, signal);
     }
+  }
+
+  /** StarRocks keeps the keys of a repository in its metadata, and those of another cluster do not belong there. */
+  async #forgetSource(): Promise<void> {
+    if (this.#borrowed === null || this.options.signal.aborted) return;
+    const statement = `DROP REPOSITORY ${sqlName(this.#borrowed)}`;
+    if ((await this.connected.sql.ask(statement)) === null)
+      this.notes.push(`StarRocks still has the keys of the other cluster's bucket. To remove them: ${statement}`);
   }
 
   doing(what: string | null): void {
@@ -121,10 +144,37 @@ export class BucketRun {
   /** Tries the bucket, and makes StarRocks use it. @returns the name of the repository */
   async openRepository(): Promise<string> {
     const { settings, sql, bucket } = this.connected;
-    await this.tryBucket();
-    const name = repositoryName(this.options.desired.cluster.cluster);
+    const { mode, source, desired } = this.options;
+    // A restore has read the bucket already, and its keys need not write.
+    if (mode !== 'restore') await this.tryBucket();
+    const name = repositoryName(source?.cluster ?? desired.cluster.cluster);
     await this.underLock(() => makeRepository(sql, name, settings, bucket.isByPath));
+    if (source !== undefined) this.#borrowed = name;
     return name;
+  }
+
+  /** Returns the backups in the bucket, the newest first; those of other clusters are marked. */
+  async backups(): Promise<Backup[]> {
+    return withOwners(await this.connected.bucket.backups(), this.identity);
+  }
+
+  get identity(): ClusterIdentity {
+    return identityOf(this.#rows?.frontends ?? null, this.connected.hosts);
+  }
+
+  /** ClusterId of SHOW FRONTENDS; '' before `observe`. */
+  get clusterId(): string {
+    return this.#rows?.frontends[0]?.cluster_id ?? '';
+  }
+
+  /** Whether the run reads the backups of another cluster, and so writes nothing into the bucket. */
+  get onlyReads(): boolean {
+    return this.options.source !== undefined;
+  }
+
+  /** BEs that can take replicas. */
+  get ableBackends(): number {
+    return this.#holders().length;
   }
 
   /** @throws DeployError E_STORAGE if an FE cannot write there */
@@ -144,11 +194,10 @@ export class BucketRun {
   /** How a restore works in this run. */
   toRestore(repository: string): ToRestore {
     const { connected, options, pace } = this;
-    const able = this.#holders().length;
     return {
       ...{ repository, pace, sql: connected.sql, signal: options.signal },
       // StarRocks would want three replicas, also where there are fewer BEs.
-      replicas: Math.max(1, Math.min(options.desired.cluster.default_replication_num, able)),
+      replicas: Math.max(1, Math.min(options.desired.cluster.default_replication_num, this.ableBackends)),
       doing: what => this.doing(what),
       underLock: work => this.underLock(work),
     };

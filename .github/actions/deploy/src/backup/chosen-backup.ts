@@ -1,5 +1,8 @@
+import { someNames } from '#compiler/diagnostics/counted.ts';
 import { DeployError } from '../error.ts';
+import { covers } from '../starrocks/backup/chosen-databases.ts';
 import type { Backup } from '../starrocks/backup/manifest.ts';
+import type { BucketRun } from './bucket-run.ts';
 
 /**
  * Returns the backup that a person means.
@@ -25,3 +28,56 @@ const onlyByStarRocks = ({ cluster_snapshot: path }: Backup): DeployError =>
     message: `The data of this cluster is on object storage, so there is only a snapshot of the whole cluster, in ${path}.`,
     hint: 'For a table dropped since yesterday, try RECOVER TABLE. For a lost cluster, follow "Restore the cluster" on StarRocks\' page "Cluster Snapshot".',
   });
+
+/**
+ * Returns the backup that a person means. Without a name, that is the newest of this cluster. A cluster that has none, as
+ * after the loss of all machines, gets the newest of the one cluster that has left some, and the run says so.
+ * @param from its name; '' for the newest
+ * @param among the backups that have what is wanted; by default those with all the data that cluster.yaml chooses
+ * @throws DeployError E_RESTORE if it is not there, or if it is not clear whose backup is meant
+ */
+export async function chooseBackup(run: BucketRun, from: string, among?: (one: Backup) => boolean): Promise<Backup> {
+  const { source, databases } = run.options;
+  const all = await run.backups();
+  const whole = all.find(({ cluster_snapshot: path }) => path !== undefined);
+  if (whole !== undefined) throw onlyByStarRocks(whole);
+  const name = source?.name ?? from;
+  const wanted = databases;
+  // After the loss of a cluster, a schedule may have backed up the new and empty one.
+  const withData = all.filter(one => Object.keys(one.databases).length > 0);
+  const fitting = among === undefined ? withData.filter(one => covers(one.chosen, wanted)) : all.filter(among);
+  const found = name === '' ? newest(fitting.length > 0 ? fitting : withData) : all.find(one => one.name === name);
+  if (found === undefined) throw notThere(run, name);
+  if (found.foreign === true && source === undefined)
+    run.notes.push(
+      `Another cluster of this name, or an earlier one on these machines, has made the backup ${found.name}.`,
+    );
+  if (among === undefined && !covers(found.chosen, wanted))
+    run.notes.push(`The backup ${found.name} was made of ${someNames(found.chosen ?? [], 5)} only.`);
+  return found;
+}
+
+function newest(all: readonly Backup[]): Backup | undefined {
+  const own = all.find(one => one.foreign !== true);
+  if (own !== undefined) return own;
+  const ids = [...new Set(all.flatMap(({ cluster_id: id }) => id ?? []))];
+  if (ids.length <= 1) return all[0];
+  const each = ids.map(id => `${all.find(one => one.cluster_id === id)?.name} of the cluster with the id ${id}`);
+  throw new DeployError({
+    code: 'E_RESTORE',
+    message: `${ids.length} other clusters of this name have backups there. The newest are ${each.join(', and ')}.`,
+    hint: 'Name the one that you mean with `--from`. SHOW FRONTENDS tells the id of a cluster.',
+  });
+}
+
+function notThere({ options: { source } }: BucketRun, name: string): DeployError {
+  const of = source === undefined ? 'this cluster' : source.cluster;
+  return new DeployError({
+    code: 'E_RESTORE',
+    message: name === '' ? `The bucket has no backup of ${of}.` : `The bucket has no backup ${name}.`,
+    hint:
+      source === undefined
+        ? '`npm run backup -- --list` shows the backups. Check `backup.location` in cluster.yaml, and the name of the cluster.'
+        : 'Write `backup.location` of the other cluster, a slash and its name. `npm run restore` with only `--from` shows its backups.',
+  });
+}

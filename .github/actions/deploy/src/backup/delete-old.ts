@@ -9,11 +9,11 @@ export async function deleteOld(run: BucketRun, keep: number): Promise<void> {
   const { bucket, sql } = run.connected;
   run.doing('deleting old backups');
   try {
-    if (surplus(await bucket.backups(), keep).length > 0) {
+    if (surplus(await run.backups(), keep).length > 0) {
       await run.underLock(async () => {
         // Another run may restore one of them, or go on with a snapshot of one.
         if ((await runningBackups(sql)).size > 0) throw new DeployError(BUSY);
-        const old = surplus(await bucket.backups(), keep);
+        const old = surplus(await run.backups(), keep);
         for (const one of old) await bucket.retire(one);
         run.advice.push(`${plural(old.length, 'old backup was', 'old backups were')} deleted.`);
       });

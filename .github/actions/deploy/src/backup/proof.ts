@@ -22,6 +22,7 @@ export interface Proof {
  * @param name of the backup
  */
 export async function noteProof(run: BucketRun, name: string, proof: Proof): Promise<void> {
+  if (run.onlyReads) return;
   try {
     await run.writeJson(`${name}/${OBJECTS.proof}`, { format: 1, at: new Date().toISOString(), ...proof });
   } catch (error) {

@@ -2,7 +2,8 @@ import type { RunReport } from '../report/run-report.ts';
 import type { RunOptions } from '../run/run-state.ts';
 import type { prepare } from '../run/start.ts';
 import { BucketRun, type Means, prepareForAll } from './bucket-run.ts';
-import { chosenBackup } from './chosen-backup.ts';
+import { checkBackup } from './check-backups.ts';
+import { chooseBackup } from './chosen-backup.ts';
 import { prove, removeLeft } from './prove.ts';
 import { tellPrometheus } from './tell-prometheus.ts';
 
@@ -21,14 +22,14 @@ export function runProof(options: RunOptions, means?: Means): Promise<RunReport>
 
 async function carryOut(run: BucketRun): Promise<void> {
   await run.observe();
-  const backup = chosenBackup(await run.connected.bucket.backups(), '');
+  const backup = await chooseBackup(run, '');
   run.plan([{ title: 'prove the backup', reason: 'a part of it comes back for a moment' }]);
   run.headline = `a proof would bring back a part of the backup ${backup.name}, compare it, and delete it again`;
   if (run.options.dryRun) return;
   const repository = await run.openRepository();
   await removeLeft(run);
   await run.each([backup], 'E_BACKUP', async one => {
-    const result = await prove(run, one, repository);
+    const result = await prove(run, await checkBackup(run, one), repository);
     run.headline = `${run.problems.length === 0 ? 'proved' : 'tried'} the backup ${one.name}: ${result}`;
     return result;
   });

@@ -2,12 +2,14 @@ import { plural } from '#compiler/diagnostics/counted.ts';
 import { DeployError, problem } from '../error.ts';
 import { chooseSample, type Sample } from '../starrocks/backup/choose-sample.ts';
 import { sameValues } from '../starrocks/backup/compare-values.ts';
-import { type Manifest, OBJECTS } from '../starrocks/backup/manifest.ts';
+import { type Backup, type Manifest, OBJECTS } from '../starrocks/backup/manifest.ts';
 import { type Partitions, readPartitions } from '../starrocks/backup/partitions.ts';
 import { inProofDatabase, removeLeftProofs } from '../starrocks/backup/proof-database.ts';
 import { type Restored, restoreDatabase } from '../starrocks/backup/restore-database.ts';
 import { type Counted, isUnchanged, type RowCounts } from '../starrocks/backup/row-counts.ts';
+import { clause } from '../starrocks/sql-reader.ts';
 import type { BucketRun } from './bucket-run.ts';
+import { checkBeforeRestore, markDamaged } from './check-backups.ts';
 import { lostRows } from './lost-rows.ts';
 import { isProof, noteProof } from './proof.ts';
 
@@ -16,11 +18,29 @@ type Counts = Readonly<Record<string, RowCounts>>;
 
 /**
  * Brings a part of a backup back in a database of its own, compares it with the backup and with the original, and deletes
- * it. The run reports each table that is not whole as a problem.
+ * it. Each table that is not whole, or cannot come back for its files, is a problem of the run, and marks the backup.
  * @returns the result in a clause
  * @throws DeployError if nothing can be compared
  */
-export async function prove(run: BucketRun, { name, databases }: Manifest, repository: string): Promise<string> {
+export async function prove(run: BucketRun, backup: Manifest & Partial<Backup>, repository: string): Promise<string> {
+  const { name, damaged } = backup;
+  if (damaged !== undefined) {
+    if (run.problems.every(({ code }) => code !== 'E_ROWS_LOST')) run.problems.push(isDamaged(name, damaged.why));
+    return 'nothing came back, because it is damaged';
+  }
+  try {
+    return await bringSampleBack(run, backup, repository);
+  } catch (error) {
+    if (!(error instanceof DeployError) || error.problem.code !== 'E_ROWS_LOST') throw error;
+    run.problems.push(error.problem);
+    // The check has left a mark of its own.
+    if (error.problem.step !== 'check') await markDamaged(run, name, clause(error.problem.message));
+    return 'it cannot come back whole';
+  }
+}
+
+async function bringSampleBack(run: BucketRun, backup: Manifest, repository: string): Promise<string> {
+  const { name, databases } = backup;
   const { bucket, sql } = run.connected;
   run.doing('choosing tables to bring back');
   const counts: Counts = JSON.parse(await bucket.read(`${name}/${OBJECTS.rows}`));
@@ -32,6 +52,7 @@ export async function prove(run: BucketRun, { name, databases }: Manifest, repos
     ...{ from: table, to: table },
     ...(partition !== null && { partition }),
   }));
+  await checkBeforeRestore(run, backup, [{ from, tables }]);
   const means = { sql, bucket, beatMs: run.beatMs };
   const { result, left } = await inProofDatabase(
     tables.map(({ to }) => to),
@@ -125,7 +146,10 @@ async function concluded(run: BucketRun, name: string, database: string, result:
   const problems = [...lostRows(named, restored), ...differing.map(table => otherValues(named(table)))];
   run.problems.push(...problems);
   const all = [...restored.tables.keys()].map(table => `${database}.${table}`).join(', ');
-  if (problems.length > 0) return `${all} came back, and not as it was`;
+  if (problems[0] !== undefined) {
+    await markDamaged(run, name, clause(problems[0].message));
+    return `${all} came back, and not as it was`;
+  }
   if (!isProof([restored])) throw nothingToCompare(name);
   const rows = Object.fromEntries([...restored.tables].map(([table, one]) => [`${database}.${table}`, one.rows]));
   await noteProof(run, name, { rows, values: [...values.keys()] });
@@ -134,6 +158,14 @@ async function concluded(run: BucketRun, name: string, database: string, result:
     values.size === 0 ? '' : `, and ${values.size === restored.tables.size ? 'their' : 'some of their'} values`;
   return `${all} came back with all ${plural(sum, 'row')}${how}`;
 }
+
+const isDamaged = (name: string, why: string) =>
+  problem({
+    code: 'E_ROWS_LOST',
+    step: 'prove',
+    message: `The backup ${name} is damaged: ${why}.`,
+    hint: 'Make another one with `npm run backup`.',
+  });
 
 const otherValues = (table: string) =>
   problem({

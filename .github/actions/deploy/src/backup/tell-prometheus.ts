@@ -21,7 +21,7 @@ export async function tellPrometheus(run: BucketRun): Promise<void> {
   const { connected, options } = run;
   const { cluster } = options.desired;
   const watching = cluster.hosts.filter(({ tools = [] }) => tools.some(({ kind }) => kind === 'prometheus'));
-  if (watching.length === 0) return;
+  if (watching.length === 0 || run.onlyReads) return;
   run.doing('telling Prometheus');
   try {
     const text = rulesOf(cluster.cluster, await connected.bucket.backups());

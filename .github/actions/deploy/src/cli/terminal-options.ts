@@ -41,6 +41,8 @@ export interface TerminalOptions {
   readonly what?: string;
   readonly from?: string;
   readonly task?: Wanted['task'];
+  /** `backup` and `restore`: only these. */
+  readonly databases?: string;
   /** `backup`: prove the newest one, and make none. */
   readonly prove?: boolean;
 }
@@ -99,6 +101,8 @@ export async function inputOf(mode: Verb, options: TerminalOptions): Promise<Run
     parallelism: 32,
     timeouts: options.timeouts ?? '',
     before: options.before ?? '',
+    databases: options.databases ?? '',
+    from: options.from ?? '',
   };
 }
 

@@ -102,6 +102,8 @@ export interface RunReport {
   readonly question?: string;
   /** `restore`: the table that has a whole restored one beside it, as `sales.orders`. */
   readonly beside?: string;
+  /** A backup or a restore has done its steps, and left something to a person. */
+  readonly undone?: true;
   /** The release that an upgrade or a downgrade leaves; absent if none does. */
   readonly from_version?: string;
   /** The machines with their nodes, and what stops if one fails; absent unless the run only observes. */

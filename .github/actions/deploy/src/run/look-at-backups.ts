@@ -1,6 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../error.ts';
 import { BackupBucket } from '../starrocks/backup/backup-bucket.ts';
+import type { ClientOptions } from '../starrocks/backup/bucket-client.ts';
 import { begunIn } from '../starrocks/backup/manifest.ts';
 import { type VolumeSettings, volumeSettings } from '../starrocks/storage-volume.ts';
 import { ageOfBackups, lateBackups, unknownBackups } from '../verify/backups.ts';
@@ -11,11 +12,12 @@ import type { RunOptions, RunState } from './run-state.ts';
 /** Opens the bucket through the machines that are reached. */
 export function openBucket(
   { connections }: Pick<Machines, 'connections'>,
-  { cluster, timeouts }: ClusterJson,
+  { cluster, timeouts }: Pick<ClusterJson, 'cluster' | 'timeouts'>,
   settings: VolumeSettings,
+  patience: Pick<ClientOptions, 'pausesMs' | 'signal'> = {},
 ): BackupBucket {
   const machines = () => connections.addresses.flatMap(address => connections.ask(address) ?? []);
-  return new BackupBucket(settings, { machines, cluster, timeoutMs: timeouts.query * 1000 });
+  return new BackupBucket(settings, { machines, cluster, timeoutMs: timeouts.query * 1000, ...patience });
 }
 
 /** Looks into the bucket, because no machine remembers backups. */

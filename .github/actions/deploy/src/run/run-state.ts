@@ -4,6 +4,7 @@ import type { Problem } from '../error.ts';
 import type { Approval } from '../plan/approval.ts';
 import type { Plan } from '../plan/plan.ts';
 import type { LogText, RunOutcome, RunReport } from '../report/run-report.ts';
+import type { OtherBackups } from '../repository/other-backups.ts';
 import type { ThinTables } from '../starrocks/cluster-seen.ts';
 import type { Verb } from '../verbs.ts';
 import type { Deviation } from '../verify/deviation.ts';
@@ -32,6 +33,10 @@ export interface RunOptions extends MachinesOptions {
   readonly signal: AbortSignal;
   /** Receives a report right before the first step, because a run that is killed reports nothing more. */
   readonly begins?: (report: RunReport) => Promise<void>;
+  /** `backup` and `restore`: only these databases, whatever cluster.yaml chooses. */
+  readonly databases?: readonly string[];
+  /** `restore`: it reads these backups of another cluster, and not those of cluster.yaml. */
+  readonly source?: OtherBackups;
   readonly counters?: () => Readonly<Record<string, number>>;
 }
 

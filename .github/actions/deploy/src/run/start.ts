@@ -9,6 +9,7 @@ import type { RunReport } from '../report/run-report.ts';
 import { type Desired, readDesired } from '../repository/desired.ts';
 import { checkFreshness } from '../repository/freshness.ts';
 import { maskedValues } from '../repository/masked-values.ts';
+import { otherBackups } from '../repository/other-backups.ts';
 import { headOfMain, provenance } from '../repository/provenance.ts';
 import { secretValue } from '../repository/secret-value.ts';
 import { serviceSecrets } from '../repository/service-secrets.ts';
@@ -51,6 +52,10 @@ export interface RunInput {
   readonly timeouts: string;
   /** `reboot`: a shell command for each machine before it reboots; '' or absent for none. */
   readonly before?: string;
+  /** `backup` and `restore`: names, separated by commas or blanks; '' or absent for the choice of cluster.yaml. */
+  readonly databases?: string;
+  /** `restore`: the name of a backup, or the folder of another cluster's backups; '' or absent for the newest. */
+  readonly from?: string;
 }
 
 /** Reads what the run needs from disk and environment, and runs it. @throws DeployError before anything changes */
@@ -81,7 +86,9 @@ export async function prepare(
   const { keys } = keyringOf(credentials);
   const clone = dirname(resolve(input.generated));
   const password = passwordOf(desired.cluster, input.password, env);
-  const service_secrets = serviceSecrets(desired.cluster, input, env);
+  const source = input.mode === 'restore' ? otherBackups(input.from ?? '', desired.cluster, env) : null;
+  const service_secrets = source === null ? serviceSecrets(desired.cluster, input, env) : {};
+  const databases = databasesOf(input);
   const counters = counting();
   const files = [input.generated, ...(input.clusterFile === null ? [] : [input.clusterFile])].map(file =>
     resolve(file),
@@ -106,6 +113,8 @@ export async function prepare(
     },
     password,
     service_secrets,
+    ...(source !== null && { source }),
+    ...(databases.length > 0 && { databases }),
     parallelism: input.parallelism,
     onProgress,
     signal,
@@ -113,6 +122,7 @@ export async function prepare(
       ...keys.flatMap(key => key.secrets),
       ...[input.password, password, input.token].flatMap(one => (one ? [one] : [])),
       ...maskedValues(desired, env),
+      ...Object.values(source?.secrets ?? {}),
     ],
     counters: () => {
       const { operations, ...totals } = counters;
@@ -124,6 +134,16 @@ export async function prepare(
 /** Does the same for a command that sends no SQL, so that nobody needs the password, and that shows no progress. */
 export const prepareWithoutSql = (input: RunInput, env: Env): Promise<RunOptions> =>
   prepare({ ...input, password: '' }, env, () => undefined, new AbortController().signal);
+
+function databasesOf({ mode, databases = '' }: RunInput): string[] {
+  const names = listedIn(databases);
+  if (names.length === 0 || mode === 'backup' || mode === 'restore') return names;
+  throw new DeployError({
+    code: 'E_INPUT',
+    message: `${mode} is not about single databases.`,
+    hint: 'Leave `databases` out: it is for `backup` and `restore`.',
+  });
+}
 
 const DAY = 86_400;
 

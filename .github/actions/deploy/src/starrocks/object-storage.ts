@@ -9,9 +9,10 @@ import { DeployError } from '../error.ts';
 import type { Ask } from './cluster-state.ts';
 import { type VolumeSettings, withScheme } from './storage-volume.ts';
 
-interface Keys {
+export interface Keys {
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
+  readonly sessionToken?: string;
   readonly region: string;
 }
 
@@ -29,6 +30,8 @@ interface Request {
   readonly headers?: Readonly<Record<string, string>>;
   /** null: without a signature. */
   readonly keys: Keys | null;
+  /** For which service of AWS the signature is; `s3` by default. */
+  readonly service?: 'sts';
 }
 
 /** Object storage, as one machine reaches it. */
@@ -127,21 +130,26 @@ export function addressesOf(endpoint: URL, bucket: string): string[] {
   return [`${endpoint.origin}/${bucket}`, ...(isIP(endpoint.hostname) === 0 ? [named.origin] : [])];
 }
 
-/** With a role, the keys do not show the rights that the cluster has. */
+/** Returns the name of an object as the path of a URL. */
+export const urlPath = (name: string): string => `/${name.split('/').map(encodeURIComponent).join('/')}`;
+
+/** Returns the keys of cluster.yaml. With a role, they only serve to take that: see `BucketLogin`. */
 export function keysOf({ properties, secrets }: VolumeSettings): Keys | null {
   const all: Readonly<Record<string, string>> = { ...properties, ...secrets };
-  const { 'aws.s3.access_key': id, 'aws.s3.secret_key': secret, 'aws.s3.iam_role_arn': role } = all;
-  if (id === undefined || secret === undefined || role !== undefined) return null;
-  return { accessKeyId: id, secretAccessKey: secret, region: all['aws.s3.region'] ?? 'us-east-1' };
+  const { 'aws.s3.access_key': id, 'aws.s3.secret_key': secret, 'aws.s3.session_token': token } = all;
+  if (id === undefined || secret === undefined) return null;
+  const region = all['aws.s3.region'] ?? 'us-east-1';
+  return { accessKeyId: id, secretAccessKey: secret, region, ...(token && { sessionToken: token }) };
 }
 
 /** The longest answer that is read. */
 const LONGEST = 64 * 2 ** 20;
 
-function send(stream: Duplex, { method, url, body = '', headers: own = {}, keys }: Request): Promise<Answer> {
+function send(stream: Duplex, request: Request): Promise<Answer> {
+  const { method, url, body = '', headers: own = {}, keys, service = 's3' } = request;
   const { host, hostname } = url;
   const path = `${url.pathname}${url.search}`;
-  const unsigned = { service: 's3', method, host, path, body, headers: { ...own } };
+  const unsigned = { service, method, host, path, body, headers: { ...own } };
   const { headers } = keys === null ? unsigned : aws4.sign({ ...unsigned, region: keys.region }, keys);
   const secure = () =>
     connectTls({ socket: stream, host: hostname, ...(isIP(hostname) === 0 && { servername: hostname }) });
@@ -169,6 +177,14 @@ function send(stream: Duplex, { method, url, body = '', headers: own = {}, keys 
     asked.end(body);
   });
 }
+
+/** Whether the service asks for another try: it is busy, or has a fault of its own. */
+export const isPassing = ({ status, body }: Answer): boolean =>
+  [408, 429, 500, 502, 503, 504].includes(status) ||
+  (status >= 400 && /<Code>(RequestTimeout|Throttling|OperationAborted)</.test(body));
+
+/** The pauses before further tries of a request, where a person waits for the first sign of life. */
+export const SHORT_PAUSES_MS: readonly number[] = [100, 300, 900];
 
 /** Returns `NoSuchBucket: The specified bucket does not exist`. The rest of an S3 error quotes the request, with the key's id. */
 export const errorOf = ({ body }: Answer): string =>

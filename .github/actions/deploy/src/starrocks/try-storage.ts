@@ -1,14 +1,18 @@
 import { randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError } from '../error.ts';
+import { BucketLogin, roleOf } from './bucket-login.ts';
 import type { Ask } from './cluster-state.ts';
 import {
   type Answer,
   addressesOf,
   errorOf,
-  keysOf,
+  isPassing,
   placeOf,
   type Service,
   type ServiceOptions,
+  SHORT_PAUSES_MS,
+  urlPath,
   withStorage,
 } from './object-storage.ts';
 import type { VolumeSettings } from './storage-volume.ts';
@@ -33,16 +37,20 @@ interface Outcome {
 async function tryBucket(service: Service, settings: VolumeSettings, { key }: ServiceOptions): Promise<void> {
   const { bucket, folder } = placeOf(settings.location);
   const name = [...(folder === '' ? [] : [folder]), `.starrocks-ha-${randomBytes(6).toString('hex')}`].join('/');
-  const keys = keysOf(settings);
+  // The role of a storage volume is for the machines, and the run's keys may not be allowed to take it.
+  const isOfMachines = key === 'shared_data' && roleOf(settings) !== undefined;
+  const keys = isOfMachines ? null : await new BucketLogin(settings).keys(service);
   const attempt = async (address: string): Promise<Outcome> => {
     // A service that cannot be asked for an object without keys still says that the bucket does not exist.
     if (keys === null) {
       const { status } = await service.send({ method: 'HEAD', url: new URL(`${address}/`), keys });
       return status === 404 ? { status, said: 'NoSuchBucket: it does not exist' } : { status: 200, said: '' };
     }
-    const url = new URL(`${address}/${name}`);
+    const url = new URL(`${address}${urlPath(name)}`);
     for (const method of ['PUT', 'GET', 'DELETE']) {
-      const answer: Answer = await service.send({ method, url, body: method === 'PUT' ? 'starrocks-ha\n' : '', keys });
+      const send = () => service.send({ method, url, body: method === 'PUT' ? 'starrocks-ha\n' : '', keys });
+      let answer: Answer = await send();
+      for (const ms of SHORT_PAUSES_MS) if (isPassing(answer)) answer = await sleep(ms).then(send);
       if (answer.status >= 300) return { status: answer.status, said: `${method}: ${errorOf(answer)}` };
     }
     return { status: 200, said: '' };

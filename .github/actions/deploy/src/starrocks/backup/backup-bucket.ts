@@ -1,44 +1,52 @@
-import { createHash } from 'node:crypto';
-import { DeployError } from '../../error.ts';
 import { Semaphore } from '../../semaphore.ts';
-import type { Ask } from '../cluster-state.ts';
-import { type Answer, addressesOf, errorOf, keysOf, placeOf, withStorage } from '../object-storage.ts';
 import type { VolumeSettings } from '../storage-volume.ts';
-import { type Backup, type Manifest, OBJECTS, readManifest, repositoryName } from './manifest.ts';
-
-interface Options {
-  /** The machines that are reached now: the bucket may be open to them alone. */
-  readonly machines: () => readonly Ask[];
-  readonly cluster: string;
-  readonly timeoutMs: number;
-}
+import { BucketClient, type ClientOptions } from './bucket-client.ts';
+import {
+  type Backup,
+  type Damage,
+  isBackupName,
+  type Manifest,
+  OBJECTS,
+  readManifest,
+  repositoryName,
+  type StoredObject,
+  snapshotsOf,
+} from './manifest.ts';
 
 /** Objects that are read at the same time. */
 const AT_ONCE = 8;
-/** The limit of S3 for one request. */
-const DELETED_AT_ONCE = 1000;
 
-/** The backups of one cluster, in a folder beside StarRocks' repository. */
+/** What the folder of a cluster holds. */
+export interface Contents {
+  /** The newest first. */
+  readonly backups: Backup[];
+  /** Folders with a manifest that this release cannot read. Nobody knows which snapshots they need. */
+  readonly unreadable: string[];
+  /** Folders of runs that have written no manifest. */
+  readonly unfinished: string[];
+}
+
+/** The backups of the clusters of one name, in a folder beside StarRocks' repository. */
 export class BackupBucket {
-  readonly #settings: VolumeSettings;
-  readonly #options: Options;
-  /** The address at which the bucket has answered. */
-  #address: string | null = null;
+  readonly #client: BucketClient;
+  readonly #folder: string;
+  /** What the folders of all snapshots begin with. */
+  readonly #snapshots: string;
 
-  constructor(settings: VolumeSettings, options: Options) {
-    this.#settings = settings;
-    this.#options = options;
+  constructor(settings: VolumeSettings, options: ClientOptions & { readonly cluster: string }) {
+    this.#client = new BucketClient(settings, options);
+    this.#folder = `${options.cluster}/`;
+    this.#snapshots = `__starrocks_repository_${repositoryName(options.cluster)}/__ss_`;
   }
 
   /** Whether the bucket has answered below its endpoint, and not at a host name of its own. */
   get isByPath(): boolean {
-    return this.#address?.endsWith(`/${placeOf(this.#settings.location).bucket}`) === true;
+    return this.#client.isByPath;
   }
 
   /** @param name of the backup and the object: `20261224T010000Z/manifest.json` */
-  async write(name: string, content: string | Buffer): Promise<void> {
-    const answer = await this.#ask('PUT', `/${this.#folder}${name}`, content);
-    if (answer.status >= 300) throw this.#refused(`write ${name}`, answer);
+  write(name: string, content: string | Buffer): Promise<void> {
+    return this.#client.write(`${this.#folder}${name}`, content);
   }
 
   /** @param name as for `write` */
@@ -46,184 +54,133 @@ export class BackupBucket {
     return (await this.readBytes(name)).toString('utf8');
   }
 
-  async readBytes(name: string): Promise<Buffer> {
-    const answer = await this.#ask('GET', `/${this.#folder}${name}`);
-    if (answer.status >= 300) throw this.#refused(`read ${name}`, answer);
-    return answer.bytes;
+  readBytes(name: string): Promise<Buffer> {
+    return this.#client.read(`${this.#folder}${name}`);
   }
 
   /** Returns the text of an object; null if there is none. */
   async find(name: string): Promise<string | null> {
-    const answer = await this.#ask('GET', `/${this.#folder}${name}`);
-    if (answer.status === 404) return null;
-    if (answer.status >= 300) throw this.#refused(`read ${name}`, answer);
-    return answer.body;
+    return (await this.findBytes(name))?.toString('utf8') ?? null;
   }
 
-  async remove(name: string): Promise<void> {
-    await this.#delete([`${this.#folder}${name}`]);
+  findBytes(name: string): Promise<Buffer | null> {
+    return this.#client.find(`${this.#folder}${name}`);
+  }
+
+  remove(...names: string[]): Promise<void> {
+    return this.#client.delete(names.map(name => `${this.#folder}${name}`));
   }
 
   /** Returns the names of all objects in a folder, as `read` takes them. */
   async names(folder: string): Promise<string[]> {
-    return (await this.#names(folder)).map(name => name.slice(this.#folder.length));
+    return (await this.objects(folder)).map(({ name }) => `${folder}${name}`);
   }
 
-  /** Returns the backups that are complete, the newest first. */
+  /** Returns all objects in a folder, with their names in it. @param folder with its slash */
+  async objects(folder: string): Promise<StoredObject[]> {
+    const found: StoredObject[] = [];
+    for await (const page of this.#client.objects(`${this.#folder}${folder}`)) found.push(...page);
+    return found;
+  }
+
+  /** Yields the objects of a snapshot in the order of their names in it. @param begin of these names */
+  snapshotObjects(snapshot: string, begin = ''): AsyncGenerator<StoredObject[]> {
+    return this.#client.objects(`${this.#snapshots}${snapshot}/`, begin);
+  }
+
+  async readOfSnapshot(snapshot: string, name: string): Promise<string> {
+    return (await this.#client.read(`${this.#snapshots}${snapshot}/${name}`)).toString('utf8');
+  }
+
+  /** Returns the names of all snapshots in the repository, also of unfinished ones. */
+  snapshots(): Promise<string[]> {
+    return this.#client.folders(this.#snapshots);
+  }
+
+  /** Returns the backups, the newest first. */
   async backups(): Promise<Backup[]> {
+    return (await this.contents()).backups;
+  }
+
+  async contents(): Promise<Contents> {
     const gate = new Semaphore(AT_ONCE);
-    const all = new Set(await this.#names());
-    const names = [...all].filter(name => name.endsWith(`/${OBJECTS.manifest}`)).toReversed();
-    const found = await Promise.all(names.map(name => gate.run(() => this.#manifest(name))));
-    return found.flatMap((one, at) =>
+    const all = new Set(await this.names(''));
+    const folders = [...new Set([...all].map(name => name.replace(/\/.*/s, '')))].filter(isBackupName);
+    const has = (folder: string, object: string): boolean => all.has(`${folder}/${object}`);
+    const isWritten = (folder: string): boolean =>
+      has(folder, OBJECTS.manifest) || (has(folder, OBJECTS.copy) && !has(folder, OBJECTS.deleted));
+    const written = folders.filter(isWritten).toReversed();
+    const read = async (folder: string): Promise<Backup | null> => {
+      const { manifest, fault } = await this.manifestOf(folder);
+      const mark = has(folder, OBJECTS.damaged) ? await this.find(`${folder}/${OBJECTS.damaged}`) : null;
+      const damaged = mark !== null ? readDamage(mark) : fault !== null && ({ why: fault, by: 'manifest' } as const);
+      return manifest && { ...manifest, proven: has(folder, OBJECTS.proof), ...(damaged && { damaged }) };
+    };
+    const found = await Promise.all(written.map(folder => gate.run(() => read(folder))));
+    return {
       // A folder that somebody has copied is no other backup.
-      one === null || names[at] !== `${this.#folder}${one.name}/${OBJECTS.manifest}`
-        ? []
-        : { ...one, proven: all.has(`${this.#folder}${one.name}/${OBJECTS.proof}`) },
-    );
+      backups: found.flatMap((one, at) => (one !== null && one.name === written[at] ? one : [])),
+      unreadable: written.filter((folder, at) => found[at]?.name !== folder),
+      unfinished: folders.filter(folder => !isWritten(folder) && !has(folder, OBJECTS.deleted)),
+    };
+  }
+
+  /** Reads a manifest, and compares it with its copy. @returns `fault`: a clause if they differ */
+  async manifestOf(name: string): Promise<{ readonly manifest: Manifest | null; readonly fault: string | null }> {
+    // The copy is written last and deleted first, so no run of ours makes the manifest look lost.
+    const text = await this.find(`${name}/${OBJECTS.manifest}`);
+    const copy = await this.find(`${name}/${OBJECTS.copy}`);
+    const saved = readManifest(copy ?? '');
+    if (saved === null || text === copy) return { manifest: readManifest(text ?? ''), fault: null };
+    return { manifest: saved, fault: `${OBJECTS.manifest} ${text === null ? 'is missing' : 'has changed'}` };
+  }
+
+  /** With this, the backup exists. */
+  async writeManifest(manifest: Manifest): Promise<void> {
+    const text = `${JSON.stringify(manifest, null, 1)}\n`;
+    for (const object of [OBJECTS.manifest, OBJECTS.copy]) await this.write(`${manifest.name}/${object}`, text);
   }
 
   /**
    * Takes away the manifest of a backup: it is none any more. Leaves a note for `deleteRetired`, which may come in a later
    * run.
    */
-  async retire({ name }: Pick<Manifest, 'name'>): Promise<void> {
-    await this.write(`${name}/${OBJECTS.deleted}`, await this.read(`${name}/${OBJECTS.manifest}`));
-    await this.#delete([`${this.#folder}${name}/${OBJECTS.manifest}`]);
+  async retire(backup: Manifest): Promise<void> {
+    await this.write(`${backup.name}/${OBJECTS.deleted}`, JSON.stringify(backup));
+    for (const object of [OBJECTS.copy, OBJECTS.manifest]) await this.remove(`${backup.name}/${object}`);
   }
 
   /** Deletes the data of retired backups, also of those that an interrupted run has retired. */
   async deleteRetired(): Promise<void> {
-    const all = new Set(await this.#names());
+    const all = await this.names('');
     const needed = new Set((await this.backups()).flatMap(snapshotsOf));
-    for (const note of [...all].filter(name => name.endsWith(`/${OBJECTS.deleted}`))) {
+    for (const note of all.filter(name => name.endsWith(`/${OBJECTS.deleted}`))) {
       const folder = note.slice(0, -OBJECTS.deleted.length);
-      if (all.has(`${folder}${OBJECTS.manifest}`)) continue;
-      const retired = await this.#manifest(note);
+      if (all.includes(`${folder}${OBJECTS.manifest}`)) continue;
+      const retired = readManifest((await this.find(note)) ?? '');
       for (const snapshot of retired === null ? [] : snapshotsOf(retired))
-        if (!needed.has(snapshot)) await this.#deleteSnapshot(snapshot);
-      await this.#delete([...all].filter(name => name.startsWith(folder) && name !== note));
-      await this.#delete([note]);
+        if (!needed.has(snapshot)) await this.deleteSnapshot(snapshot);
+      await this.remove(...all.filter(name => name.startsWith(folder) && name !== note));
+      await this.remove(note);
     }
   }
 
   /** Without its `__info` files, StarRocks restores nothing of a snapshot, so they go first. */
-  async #deleteSnapshot(snapshot: string): Promise<void> {
-    const repository = `__starrocks_repository_${repositoryName(this.#options.cluster)}`;
-    for (const part of ['__info', '']) {
-      const prefix = `${this.#base}${repository}/__ss_${snapshot}/${part}`;
-      for (;;) {
-        const { names, isLast } = await this.#page(prefix);
-        await this.#delete(names);
-        if (isLast) break;
-      }
+  async deleteSnapshot(snapshot: string): Promise<void> {
+    for (const begin of ['__info', '']) {
+      for await (const page of this.snapshotObjects(snapshot, begin))
+        await this.#client.delete(page.map(({ name }) => `${this.#snapshots}${snapshot}/${name}`));
     }
-  }
-
-  async #delete(names: readonly string[]): Promise<void> {
-    if (names.length === 0) return;
-    const objects = names
-      .slice(0, DELETED_AT_ONCE)
-      .map(name => `<Object><Key>${escaped(name)}</Key></Object>`)
-      .join('');
-    const text = `<Delete><Quiet>true</Quiet>${objects}</Delete>`;
-    const headers = { 'Content-MD5': createHash('md5').update(text).digest('base64') };
-    const answer = await this.#ask('POST', '?delete=', text, headers);
-    if (answer.status >= 300 || answer.body.includes('<Error>')) throw this.#refused('delete old backups', answer);
-    await this.#delete(names.slice(DELETED_AT_ONCE));
-  }
-
-  async #manifest(name: string): Promise<Manifest | null> {
-    const answer = await this.#ask('GET', `/${name}`);
-    // Somebody may have deleted it meanwhile.
-    if (answer.status === 404) return null;
-    if (answer.status >= 300) throw this.#refused(`read ${name}`, answer);
-    return readManifest(answer.body);
-  }
-
-  get #base(): string {
-    const { folder } = placeOf(this.#settings.location);
-    return folder === '' ? '' : `${folder}/`;
-  }
-
-  get #folder(): string {
-    return `${this.#base}${this.#options.cluster}/`;
-  }
-
-  /** Returns the names of all objects in the folder of this cluster, or in one below it, in their order. */
-  async #names(below = ''): Promise<string[]> {
-    const found: string[] = [];
-    for (;;) {
-      const { names, isLast } = await this.#page(`${this.#folder}${below}`, found.at(-1));
-      found.push(...names);
-      if (isLast) return found;
-    }
-  }
-
-  /** Returns up to a thousand names. */
-  async #page(
-    prefix: string,
-    after?: string,
-  ): Promise<{ readonly names: readonly string[]; readonly isLast: boolean }> {
-    const query = new URLSearchParams({
-      'list-type': '2',
-      prefix,
-      ...(after !== undefined && { 'start-after': after }),
-    });
-    // A signature counts a blank as %20.
-    const answer = await this.#ask('GET', `?${query.toString().replaceAll('+', '%20')}`);
-    if (answer.status >= 300) throw this.#refused('list its objects', answer);
-    const names = [...answer.body.matchAll(/<Key>([^<]*)<\/Key>/g)].map(([, name = '']) => plain(name));
-    return { names, isLast: names.length === 0 || !answer.body.includes('<IsTruncated>true<') };
-  }
-
-  /** Asks through each machine until one reaches the bucket. */
-  async #ask(method: string, path: string, body: string | Buffer = '', headers = {}): Promise<Answer> {
-    const { machines, timeoutMs } = this.#options;
-    let last: unknown = null;
-    for (const ask of machines()) {
-      try {
-        const answer = await withStorage(ask, this.#settings, { key: 'backup', timeoutMs }, async service => {
-          const addresses = addressesOf(service.endpoint, placeOf(this.#settings.location).bucket);
-          const keys = keysOf(this.#settings);
-          let first: Answer | null = null;
-          for (const address of this.#address === null ? addresses : [this.#address]) {
-            const sent = service.send({ method, url: new URL(`${address}${path}`), body, headers, keys });
-            const answer: Answer | null = first === null ? await sent : await sent.catch(() => null);
-            if (answer !== null && answer.status < 300) this.#address = address;
-            if (answer !== null && answer.status < 300) return answer;
-            first ??= answer;
-          }
-          return first;
-        });
-        if (answer !== null) return answer;
-      } catch (error) {
-        if (!(error instanceof DeployError)) throw error;
-        last = error;
-      }
-    }
-    throw last ?? this.#unreached();
-  }
-
-  #refused(what: string, answer: Answer): DeployError {
-    return new DeployError({
-      code: 'E_STORAGE',
-      message: `The object storage refuses to ${what}: ${answer.status} (${errorOf(answer)}).`,
-      hint: 'Check the keys under `backup.secrets`, and that they may list, read, write and delete there.',
-    });
-  }
-
-  #unreached(): DeployError {
-    return new DeployError({
-      code: 'E_UNREACHABLE',
-      message: `No machine was reached, so nobody could ask ${this.#settings.location}.`,
-      hint: 'Start a machine of this cluster, or check its SSH server.',
-    });
   }
 }
 
-const snapshotsOf = ({ databases }: Manifest): string[] => Object.values(databases).map(({ snapshot }) => snapshot);
-
-const escaped = (name: string): string => name.replace(/[&<>]/g, sign => `&#${sign.charCodeAt(0)};`);
-const plain = (xml: string): string => xml.replace(/&(amp|lt|gt|quot|apos|#39);/g, (_, name) => ENTITIES[name] ?? '');
-const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'", '#39': "'" };
+/** A mark counts, whatever it says. */
+function readDamage(text: string): Damage {
+  try {
+    const { why, by } = JSON.parse(text);
+    if (typeof why === 'string') return { why, by: by === 'check' ? by : 'restore' };
+  } catch {
+    // It is told below.
+  }
+  return { why: `it has a ${OBJECTS.damaged}`, by: 'restore' };
+}

@@ -2,13 +2,11 @@ import { escape as quoted } from 'mysql2';
 import { isAtLeast, releaseOf, seriesOf } from '#compiler/releases/order.ts';
 import { MASKS_REPOSITORY_KEYS } from '#compiler/releases/release-table.ts';
 import { DeployError } from '../../error.ts';
+import { machinesLogIn } from '../bucket-login.ts';
 import { propertyList, sqlName } from '../quoting.ts';
 import { SqlFailure } from '../sql-failure.ts';
-import { LOGINS, type VolumeSettings, withWholeEndpoint } from '../storage-volume.ts';
+import { type VolumeSettings, withWholeEndpoint } from '../storage-volume.ts';
 import type { ClusterSql } from './cluster-sql.ts';
-
-const needsKeys = ({ properties }: VolumeSettings): boolean =>
-  !Object.keys(LOGINS).some(name => properties[name] === 'true');
 
 /**
  * Returns what StarRocks needs to reach the bucket.
@@ -22,7 +20,7 @@ export function repositoryProperties(settings: VolumeSettings, isByPath: boolean
   return {
     ...(needsPath && { 'aws.s3.enable_path_style_access': 'true' }),
     ...properties,
-    ...(needsKeys(settings) && settings.secrets),
+    ...(!machinesLogIn(settings) && settings.secrets),
   };
 }
 
@@ -32,7 +30,7 @@ export function checkLogging(release: string, settings: VolumeSettings): void {
   const first = MASKS_REPOSITORY_KEYS.find(one => seriesOf(one) === seriesOf(version));
   const newest = MASKS_REPOSITORY_KEYS.at(-1) ?? version;
   const masks = first === undefined ? isAtLeast(version, newest) : isAtLeast(version, first);
-  if (masks || !needsKeys(settings)) return;
+  if (masks || machinesLogIn(settings)) return;
   throw new DeployError({
     code: 'E_BACKUP',
     message: `StarRocks ${version} writes the keys of the bucket into its log, so no backup was begun.`,

@@ -1,3 +1,4 @@
+import { someNames } from '#compiler/diagnostics/counted.ts';
 import type { Sealed } from './sealed-archive.ts';
 
 /** An image of the metadata of the FEs. */
@@ -8,6 +9,35 @@ export interface SavedMetadata extends Sealed {
   readonly image: number;
 }
 
+/** An object as the bucket lists it. */
+export interface StoredObject {
+  readonly name: string;
+  readonly size: number;
+  /** The digest that the bucket keeps, without quotes. */
+  readonly etag: string;
+}
+
+/** All objects of a snapshot. They may be millions, so the list lies in parts beside the manifest. */
+export interface FileList {
+  readonly objects: number;
+  readonly bytes: number;
+  /** In the order of the names; each with the name of its last object. */
+  readonly parts: readonly { readonly last: string; readonly sha256: string }[];
+  /** By table, what the names of its objects begin with. */
+  readonly folders: Readonly<Record<string, string>>;
+  /** What the snapshot lacked already when it was listed. */
+  readonly gaps: readonly Loss[];
+}
+
+/** Objects that the bucket does not have as they were written. */
+export interface Loss {
+  /** The table that needs them; null if all do. */
+  readonly table: string | null;
+  readonly count: number;
+  /** A clause about the first. */
+  readonly first: string;
+}
+
 /** The data of one database in a backup. */
 export interface CopiedDatabase {
   /** The snapshot in StarRocks' repository. RESTORE needs both. */
@@ -16,20 +46,32 @@ export interface CopiedDatabase {
   /** The moment of the data, ISO 8601. */
   readonly as_of: string;
   readonly tables: readonly string[];
+  /** Absent in format 1. */
+  readonly files?: FileList;
 }
+
+/** The format that this release writes. */
+export const FORMAT = 2;
 
 /**
  * A backup. It is written last: without it, there is no backup, whatever else the bucket holds.
  */
 export interface Manifest {
-  readonly format: 1;
+  /** 1 knows neither its files nor the id of its cluster. */
+  readonly format: 1 | typeof FORMAT;
   /** The folder of the backup: when it was begun, as `20261224T010000Z`. */
   readonly name: string;
   readonly cluster: string;
+  /** ClusterId of SHOW FRONTENDS: a cluster that is founded anew has the same name, and another id. */
+  readonly cluster_id?: string;
   /** The StarRocks release that wrote it. */
   readonly release: string;
   readonly repository: string;
   readonly databases: Readonly<Record<string, CopiedDatabase>>;
+  /** The databases that were asked for; absent for all. */
+  readonly chosen?: readonly string[];
+  /** The other objects in its folder. Absent in format 1. */
+  readonly objects?: readonly StoredObject[];
   /** Databases and tables whose data is not in it, each with the reason. */
   readonly missing: readonly Missing[];
   /** Absent if it could not be copied. */
@@ -44,15 +86,43 @@ export interface Missing {
   readonly why: string;
 }
 
+/** Why nobody may rely on a backup. */
+export interface Damage {
+  /** A clause. */
+  readonly why: string;
+  /** `check`: it ends when the objects are back. `restore`: it stays. `manifest`: no run has noted it yet. */
+  readonly by: 'check' | 'restore' | 'manifest';
+}
+
 /** A backup in the bucket. */
 export interface Backup extends Manifest {
   /** Data of it has come back with all its rows. */
   readonly proven: boolean;
+  readonly damaged?: Damage;
+  /** Another cluster of the same name has made it. Only `withOwners` can tell. */
+  readonly foreign?: true;
 }
+
+/** Returns what is wrong with a backup, as a clause; null if nothing is known to be. */
+export function flawOf({ damaged, missing }: Backup): string | null {
+  if (damaged !== undefined) return `is damaged: ${damaged.why}`;
+  const lacking = missing.map(({ what }) => what);
+  return lacking.length === 0 ? null : `lacks ${someNames(lacking, 3)}`;
+}
+
+/** Returns the backups that count: those of this cluster that lack nothing and are not damaged. */
+export const goodBackups = (all: readonly Backup[]): Backup[] =>
+  all.filter(one => one.foreign !== true && flawOf(one) === null);
 
 /** Names of the objects in the folder of a backup. */
 export const OBJECTS = {
   ...{ manifest: 'manifest.json', definitions: 'definitions.sql', rows: 'rows.json' },
+  /** Users, grants, views and the like, as data. Format 1 has `definitions` in its place. */
+  catalog: 'definitions.json',
+  /** Tells that the manifest was lost or changed, and what it said. */
+  copy: 'manifest.copy.json',
+  /** Is there while nobody may rely on the backup. */
+  damaged: 'damaged.json',
   /** The beginning of the names of several objects. */
   metadata: 'metadata.tar.gz.enc',
   /** Is there once data has come back with all its rows. */
@@ -67,6 +137,11 @@ export const backupName = (now: Date): string => now.toISOString().replaceAll(/[
 export const begunIn = ({ name }: Pick<Manifest, 'name'>): Date =>
   new Date(name.replace(/^(....)(..)(..)T(..)(..)(..)Z$/, '$1-$2-$3T$4:$5:$6Z'));
 
+export const isBackupName = (name: string): boolean => /^\d{8}T\d{6}Z$/.test(name);
+
+export const snapshotsOf = ({ databases }: Manifest): string[] =>
+  Object.values(databases).map(({ snapshot }) => snapshot);
+
 /** Repositories have names without hyphens. */
 export const repositoryName = (cluster: string): string => `backup_${cluster.replaceAll('-', '_')}`;
 
@@ -74,7 +149,8 @@ export const repositoryName = (cluster: string): string => `backup_${cluster.rep
 export function readManifest(text: string): Manifest | null {
   try {
     const found = JSON.parse(text);
-    const isOne = found?.format === 1 && typeof found.databases === 'object' && Array.isArray(found.missing);
+    const isKnown = found?.format === 1 || (found?.format === FORMAT && Array.isArray(found.objects));
+    const isOne = isKnown && found.databases instanceof Object && Array.isArray(found.missing);
     return isOne ? found : null;
   } catch {
     return null;

@@ -1,18 +1,17 @@
-import type { Backup } from './manifest.ts';
-
-/** Whether a backup has every table. That of an empty cluster, as after the loss of all machines, replaces no other one. */
-const isComplete = ({ databases, missing }: Backup): boolean =>
-  missing.length === 0 && Object.keys(databases).length > 0;
+import { covers } from './chosen-databases.ts';
+import { type Backup, goodBackups } from './manifest.ts';
 
 /**
- * Returns the backups that nobody needs any more. A backup that lacks a table does not count: an older one may have the last
- * copy of it.
+ * Returns the backups that nobody needs any more: those of this cluster for which `keep` newer ones can stand. One that lacks
+ * a table or is damaged stands for none, because an older one may have the last copy. Nor does that of an empty cluster.
  * @param all the newest first
- * @param keep how many complete ones stay
  */
 export function surplus(all: readonly Backup[], keep: number): Backup[] {
-  const last = all.filter(isComplete)[keep - 1];
-  if (last === undefined) return [];
-  const proven = all.find(one => one.proven);
-  return all.slice(all.indexOf(last) + 1).filter(one => one !== proven);
+  const own = all.filter(one => one.foreign !== true);
+  const proven = own.find(one => one.proven && one.damaged === undefined);
+  const replacing = (old: Backup): Backup[] =>
+    goodBackups(own.slice(0, own.indexOf(old))).filter(
+      ({ databases, chosen }) => Object.keys(databases).length > 0 && covers(chosen, old.chosen),
+    );
+  return own.filter(one => one !== proven && replacing(one).length >= keep);
 }

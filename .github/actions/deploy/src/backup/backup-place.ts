@@ -1,0 +1,29 @@
+import { DeployError } from '../error.ts';
+import type { Machines } from '../run/fleet.ts';
+import { openBucket } from '../run/look-at-backups.ts';
+import type { RunOptions } from '../run/run-state.ts';
+import type { BackupBucket } from '../starrocks/backup/backup-bucket.ts';
+import { type VolumeSettings, volumeSettings } from '../starrocks/storage-volume.ts';
+
+/** About two minutes: less than the work that a failed request would waste. */
+const PAUSES_MS = [100, 300, 900, 3000, 9000, 20_000, 30_000, 30_000, 30_000];
+
+/**
+ * Returns where the backups of this run are: those of cluster.yaml, or those of another cluster.
+ * @throws DeployError if cluster.yaml names no place for backups
+ */
+export function backupPlace(
+  { desired, source, service_secrets = {}, signal }: RunOptions,
+  machines: Machines,
+): { readonly settings: VolumeSettings; readonly bucket: BackupBucket } {
+  const { backup, timeouts } = desired.cluster;
+  const settings = source ?? (backup && volumeSettings(backup, service_secrets));
+  const { cluster } = source ?? desired.cluster;
+  if (settings !== undefined)
+    return { settings, bucket: openBucket(machines, { cluster, timeouts }, settings, { pausesMs: PAUSES_MS, signal }) };
+  throw new DeployError({
+    code: 'E_BACKUP',
+    message: 'cluster.yaml does not say where backups go.',
+    hint: 'Write `location`, `properties` and `secrets` under `backup`, and run `npm run compile`. .github/actions/deploy/README.md shows how.',
+  });
+}

@@ -1,0 +1,157 @@
+import { plural, someNames } from '#compiler/diagnostics/counted.ts';
+import { DeployError, problem } from '../error.ts';
+import { Semaphore } from '../semaphore.ts';
+import { checkFolder, checkSnapshot } from '../starrocks/backup/check-files.ts';
+import { type Backup, type Damage, type Loss, type Manifest, OBJECTS } from '../starrocks/backup/manifest.ts';
+import type { BucketRun } from './bucket-run.ts';
+import { tellPrometheus } from './tell-prometheus.ts';
+
+/** Snapshots that are listed at the same time. */
+const AT_ONCE = 4;
+
+/** What a check has found. */
+interface Faults {
+  /** Each with the table or database that cannot come back, as `sales.orders`. */
+  readonly data: readonly { readonly of: string; readonly why: string }[];
+  /** Clauses about the objects that this program has written. */
+  readonly others: readonly string[];
+}
+
+/** @param wanted tables by database; null for all of it */
+async function faultsOf(
+  run: BucketRun,
+  backup: Manifest,
+  wanted: ReadonlyMap<string, readonly string[] | null>,
+): Promise<Faults> {
+  const { bucket } = run.connected;
+  run.doing(`checking the files of the backup ${backup.name}`);
+  const gate = new Semaphore(AT_ONCE);
+  const check = async (database: string, tables: readonly string[] | null): Promise<Faults> => {
+    const { snapshot = '', files } = backup.databases[database] ?? {};
+    if (files === undefined) return { data: [], others: [] };
+    const { losses, unread } = await checkSnapshot({ bucket, backup: backup.name, snapshot }, files, tables);
+    const data = losses.map(loss => ({ of: loss.table === null ? database : `${database}.${loss.table}`, loss }));
+    return {
+      data: data.map(({ of, loss }) => ({ of, why: lossText(of, loss) })),
+      others: unread.length === 0 ? [] : [`the list of the files of ${database} cannot be read`],
+    };
+  };
+  const all = await Promise.all([...wanted].map(([database, tables]) => gate.run(() => check(database, tables))));
+  return {
+    data: all.flatMap(({ data }) => data),
+    others: [...all.flatMap(({ others }) => others), ...(await checkFolder(bucket, backup))],
+  };
+}
+
+const lossText = (of: string, { count, first }: Loss): string =>
+  count === 1 ? `in ${of}, ${first}` : `in ${of}, ${first}, and ${count - 1} more`;
+
+function textOf({ data, others }: Faults): string | null {
+  const [first, ...rest] = [...data.map(({ why }) => why), ...others];
+  if (first === undefined) return null;
+  const more = [...new Set(data.slice(1).map(({ of }) => of))];
+  if (more.length > 0) return `${first}; ${someNames(more, 3)} ${more.length === 1 ? 'lacks' : 'lack'} files too`;
+  return rest.length === 0 ? first : `${first}, beside ${plural(rest.length, 'other fault')}`;
+}
+
+/**
+ * Compares a backup with the bucket, and marks it there, or takes the mark of an earlier check away. Damage that nobody knew
+ * of is a problem of the run.
+ * @returns the backup as it is now
+ */
+export async function checkBackup(run: BucketRun, backup: Backup): Promise<Backup> {
+  const { damaged: before, ...sound } = backup;
+  const { name, databases, objects } = backup;
+  if (objects === undefined || before?.by === 'restore') return backup;
+  const { bucket } = run.connected;
+  const why = textOf(await faultsOf(run, backup, new Map(Object.keys(databases).map(one => [one, null]))));
+  if (why === null) {
+    if (before?.by !== 'check') return sound;
+    await bucket.remove(`${name}/${OBJECTS.damaged}`);
+    run.advice.push(`The backup ${name} has all its files again.`);
+    return sound;
+  }
+  const damaged = { why, by: 'check' } as const;
+  // Another run may have deleted it meanwhile.
+  if ((await bucket.manifestOf(name)).manifest === null) return { ...backup, damaged };
+  if (why !== before?.why || before.by !== 'check') {
+    const hint = `It no longer counts, and older backups stay in its place. ${LOOK}`;
+    const message = `The backup ${name} is damaged: ${why}.`;
+    run.problems.push(problem({ code: 'E_ROWS_LOST', step: 'check', message, hint }));
+    await mark(run, name, damaged);
+  }
+  return { ...backup, damaged };
+}
+
+const LOOK = 'Look for a lifecycle rule of the bucket, or for somebody else who deletes or writes there.';
+
+/** The part of a backup that one RESTORE reads. */
+interface Needed {
+  /** The database in the backup. */
+  readonly from: string;
+  readonly tables: readonly { readonly from: string }[];
+}
+
+/**
+ * Looks whether the bucket has every file that a restore needs: StarRocks would wait for some for ever, and do without
+ * others. Other damage of the backup is told, and keeps nothing from coming back.
+ * @throws DeployError E_ROWS_LOST, with the newest other backup that has the table
+ */
+export async function checkBeforeRestore(
+  run: BucketRun,
+  backup: Manifest & Partial<Backup>,
+  plan: readonly Needed[],
+): Promise<void> {
+  const { name, damaged } = backup;
+  const tablesOf = ({ from, tables }: Needed): string[] | null =>
+    tables.length === backup.databases[from]?.tables.length ? null : tables.map(table => table.from);
+  const faults = await faultsOf(run, backup, new Map(plan.map(one => [one.from, tablesOf(one)])));
+  const why = textOf(faults);
+  if (why !== null && (damaged === undefined || damaged.by === 'manifest')) await mark(run, name, { why, by: 'check' });
+  const [lost] = faults.data;
+  if (lost !== undefined) {
+    throw new DeployError({
+      code: 'E_ROWS_LOST',
+      step: 'check',
+      message: `Nothing was restored, because the backup ${name} is damaged: ${why}.`,
+      hint: `${await otherBackupHint(run, backup, lost.of)} ${LOOK}`,
+    });
+  }
+  if (why !== null) run.undone.push(`The backup ${name} is damaged: ${why}. ${LOOK}`);
+  else if (damaged !== undefined) run.notes.push(`The backup ${name} is marked as damaged: ${damaged.why}.`);
+}
+
+/**
+ * Returns a sentence that names the newest other backup of the same cluster that has a table or a database.
+ * @param what `sales.orders` or `sales`
+ */
+export async function otherBackupHint(run: BucketRun, backup: Manifest, what: string): Promise<string> {
+  const has = ({ databases }: Backup): boolean =>
+    Object.entries(databases).some(([name, { tables }]) => name === what || tables.some(t => `${name}.${t}` === what));
+  const others = (await run.backups()).filter(one => one.name !== backup.name && one.damaged === undefined && has(one));
+  const other = others.find(({ cluster_id: id = backup.cluster_id }) => id === backup.cluster_id) ?? others[0];
+  if (other === undefined) return `No other backup has ${what}. Tables that have all their files come back one by one.`;
+  const { source } = run.options;
+  const from = source === undefined ? other.name : `${source.location}/${source.cluster}/${other.name}`;
+  return `The newest other backup that has ${what} is ${other.name}: add \`--from ${from}\`.`;
+}
+
+/**
+ * Notes in the bucket that data of a backup did not come back as it was. The backup never counts again.
+ * @param why a clause
+ */
+export const markDamaged = (run: BucketRun, name: string, why: string): Promise<void> =>
+  mark(run, name, { why, by: 'restore' });
+
+/** If the bucket refuses, the report says so. */
+async function mark(run: BucketRun, name: string, damage: Damage): Promise<void> {
+  if (run.onlyReads || run.options.dryRun) return;
+  try {
+    await run.writeJson(`${name}/${OBJECTS.damaged}`, { format: 1, at: new Date().toISOString(), ...damage });
+  } catch (error) {
+    if (!(error instanceof DeployError)) throw error;
+    run.notes.push(`The bucket does not know yet that the backup ${name} is damaged. ${error.problem.message}`);
+    return;
+  }
+  await tellPrometheus(run);
+}

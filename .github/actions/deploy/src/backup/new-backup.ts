@@ -1,0 +1,66 @@
+import { DeployError } from '../error.ts';
+import {
+  type Backup,
+  backupName,
+  type CopiedDatabase,
+  FORMAT,
+  type Manifest,
+  OBJECTS,
+} from '../starrocks/backup/manifest.ts';
+import type { RowCounts } from '../starrocks/backup/row-counts.ts';
+import { listSnapshot } from '../starrocks/backup/snapshot-layout.ts';
+import type { BucketRun } from './bucket-run.ts';
+import { checkBackup } from './check-backups.ts';
+
+/** Names a backup after the moment. If that folder is taken, as by another cluster, it takes the next free second. */
+export async function freeName({ connected: { bucket } }: BucketRun, begun: Date): Promise<string> {
+  for (let at = begun.getTime(); ; at += 1000) {
+    const name = backupName(new Date(at));
+    if ((await bucket.names(`${name}/`)).length === 0) return name;
+  }
+}
+
+type About = Pick<Manifest, 'name' | 'repository' | 'missing' | 'metadata' | 'chosen' | 'cluster_snapshot'>;
+
+/** They come and go after the manifest. */
+const LATER: readonly string[] = [OBJECTS.manifest, OBJECTS.copy, OBJECTS.proof, OBJECTS.damaged];
+
+/**
+ * Lists the files of a backup and writes its manifest: with that, it exists. Then finds it again as any other run would, and
+ * checks it. Damage is a problem of the run.
+ * @throws DeployError E_STORAGE
+ */
+export async function concludeBackup(
+  run: BucketRun,
+  about: About,
+  copies: ReadonlyMap<string, CopiedDatabase & { readonly rows: RowCounts }>,
+): Promise<Backup> {
+  const { bucket, settings } = run.connected;
+  const { name } = about;
+  const databases: [string, CopiedDatabase][] = [];
+  for (const [database, { snapshot, timestamp, as_of, tables, rows }] of copies) {
+    run.doing(`listing the files of ${database}`);
+    const files = await listSnapshot({ bucket, backup: name, snapshot }, rows);
+    databases.push([database, { snapshot, timestamp, as_of, tables, files }]);
+  }
+  run.doing('writing the manifest');
+  const counts = Object.fromEntries([...copies].map(([database, { rows }]) => [database, rows]));
+  await run.writeJson(`${name}/${OBJECTS.rows}`, counts);
+  const objects = (await bucket.objects(`${name}/`)).filter(one => !LATER.includes(one.name) && one.size > 0);
+  const { cluster } = run.options.desired.cluster;
+  await bucket.writeManifest({
+    ...{ format: FORMAT, cluster, cluster_id: run.clusterId, release: run.release, ...about },
+    ...{ databases: Object.fromEntries(databases), objects },
+  });
+  const found = (await run.backups()).find(one => one.name === name && one.foreign !== true);
+  if (found === undefined) {
+    throw new DeployError({
+      code: 'E_STORAGE',
+      message: `The backup ${name} was written to ${settings.location}, but the bucket does not list it.`,
+      hint: 'Do not rely on it. Check that the keys may list this folder, and that the service lists new objects at once.',
+    });
+  }
+  const checked = await checkBackup(run, found);
+  run.checked.add(name);
+  return checked;
+}

@@ -1,0 +1,61 @@
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { DeployError } from '../error.ts';
+import type { Env } from '../github/client.ts';
+import { secretValue } from './secret-value.ts';
+
+/** Where another cluster keeps its backups, and the way in. */
+export interface OtherBackups {
+  /** `backup.location` and `cluster` of its cluster.yaml. */
+  readonly location: string;
+  readonly cluster: string;
+  /** The backup that is meant; '' for the newest. */
+  readonly name: string;
+  readonly properties: Readonly<Record<string, string>>;
+  /** Values by property. */
+  readonly secrets: Readonly<Record<string, string>>;
+}
+
+/** Properties that say where a bucket is, and not who asks. */
+const OF_PLACE = /^aws\.s3\.(endpoint|region|enable_ssl|enable_path_style_access)$/;
+
+/**
+ * Reads `s3://BUCKET/FOLDER/CLUSTER[/NAME]`, and the keys for it from the environment. The service is that of this cluster's
+ * backups, unless the environment names another.
+ * @returns null if `from` is only the name of a backup
+ * @throws DeployError E_INPUT, E_SECRET_MISSING
+ */
+export function otherBackups(from: string, { backup }: ClusterJson, env: Env): OtherBackups | null {
+  if (!from.includes('/')) return null;
+  const [, location, cluster, name = ''] =
+    /^(s3:\/\/[^/]+.*?)\/([a-z0-9_-]+)(?:\/(\d{8}T\d{6}Z))?\/*$/.exec(from) ?? [];
+  if (location === undefined || cluster === undefined) {
+    throw new DeployError({
+      code: 'E_INPUT',
+      message: `${JSON.stringify(from)} is neither the name of a backup nor the folder of a cluster's backups.`,
+      hint: 'Write `backup.location` of the other cluster, a slash and its name: s3://backups/starrocks/production.',
+    });
+  }
+  const { RESTORE_ENDPOINT: endpoint, RESTORE_REGION: region } = env;
+  const own = Object.entries(backup?.properties ?? {}).filter(([key]) => OF_PLACE.test(key));
+  const properties: Record<string, string> = {
+    ...(!endpoint && Object.fromEntries(own)),
+    ...(endpoint && { 'aws.s3.endpoint': endpoint }),
+    ...(region && { 'aws.s3.region': region }),
+  };
+  if (!properties['aws.s3.endpoint'] && !properties['aws.s3.region']) {
+    throw new DeployError({
+      code: 'E_INPUT',
+      message: `This run does not know which service has ${location}.`,
+      hint: 'Set RESTORE_REGION for AWS, or RESTORE_ENDPOINT for another service.',
+    });
+  }
+  const [id, key] = [secretValue(env['RESTORE_ACCESS_KEY']), secretValue(env['RESTORE_SECRET_KEY'])];
+  if (id === '' || key === '') {
+    throw new DeployError({
+      code: 'E_SECRET_MISSING',
+      message: `This run has no keys for the backups of ${cluster}.`,
+      hint: 'Set RESTORE_ACCESS_KEY and RESTORE_SECRET_KEY. The keys only need to list and read.',
+    });
+  }
+  return { location, cluster, name, properties, secrets: { 'aws.s3.access_key': id, 'aws.s3.secret_key': key } };
+}

@@ -1,0 +1,225 @@
+import { createHash } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { DeployError } from '../../error.ts';
+import { BucketLogin, RoleRefused } from '../bucket-login.ts';
+import type { Ask } from '../cluster-state.ts';
+import {
+  type Answer,
+  addressesOf,
+  errorOf,
+  isPassing,
+  placeOf,
+  type Service,
+  SHORT_PAUSES_MS,
+  urlPath,
+  withStorage,
+} from '../object-storage.ts';
+import type { VolumeSettings } from '../storage-volume.ts';
+import type { StoredObject } from './manifest.ts';
+
+export interface ClientOptions {
+  /** The machines that are reached now: the bucket may be open to them alone. */
+  readonly machines: () => readonly Ask[];
+  /** For each try of a request. */
+  readonly timeoutMs: number;
+  /** Before further tries, once the bucket has answered. */
+  readonly pausesMs?: readonly number[];
+  /** Ends the tries. */
+  readonly signal?: AbortSignal;
+}
+
+interface Request {
+  readonly method: 'GET' | 'PUT' | 'POST';
+  /** Behind the address of the bucket, encoded. */
+  readonly path: string;
+  readonly body?: string | Buffer;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+/** The limit of S3 for one request. */
+const DELETED_AT_ONCE = 1000;
+
+/**
+ * The objects below the location of a bucket, through the machines of a cluster. Every request may be repeated, and is after
+ * a passing fault. All methods throw DeployError E_STORAGE or E_UNREACHABLE.
+ */
+export class BucketClient {
+  readonly #settings: VolumeSettings;
+  readonly #options: ClientOptions;
+  readonly #login: BucketLogin;
+  /** The folder of the location, with its slash. */
+  readonly #base: string;
+  /** The address at which the bucket has answered. */
+  #address: string | null = null;
+
+  constructor(settings: VolumeSettings, options: ClientOptions) {
+    this.#settings = settings;
+    this.#options = options;
+    this.#login = new BucketLogin(settings);
+    const { folder } = placeOf(settings.location);
+    this.#base = folder === '' ? '' : `${folder}/`;
+  }
+
+  /** Whether the bucket has answered below its endpoint, and not at a host name of its own. */
+  get isByPath(): boolean {
+    return this.#address?.endsWith(`/${placeOf(this.#settings.location).bucket}`) === true;
+  }
+
+  async write(name: string, body: string | Buffer): Promise<void> {
+    const answer = await this.#ask({ method: 'PUT', path: urlPath(`${this.#base}${name}`), body });
+    if (answer.status >= 300) throw refused(`write ${name}`, answer);
+  }
+
+  /** @returns null if there is no such object */
+  async find(name: string): Promise<Buffer | null> {
+    const answer = await this.#ask({ method: 'GET', path: urlPath(`${this.#base}${name}`) });
+    if (answer.status === 404) return null;
+    if (answer.status >= 300) throw refused(`read ${name}`, answer);
+    return answer.bytes;
+  }
+
+  async read(name: string): Promise<Buffer> {
+    const found = await this.find(name);
+    if (found !== null) return found;
+    throw new DeployError({
+      code: 'E_STORAGE',
+      message: `${this.#settings.location} has no object ${name}.`,
+      hint: 'Look for a lifecycle rule of the bucket, or for somebody else who deletes there.',
+    });
+  }
+
+  async delete(names: readonly string[]): Promise<void> {
+    for (let at = 0; at < names.length; at += DELETED_AT_ONCE) {
+      const objects = names
+        .slice(at, at + DELETED_AT_ONCE)
+        .map(name => `<Object><Key>${escaped(`${this.#base}${name}`)}</Key></Object>`);
+      const body = `<Delete><Quiet>true</Quiet>${objects.join('')}</Delete>`;
+      const headers = { 'Content-MD5': createHash('md5').update(body).digest('base64') };
+      const answer = await this.#ask({ method: 'POST', path: '?delete=', body, headers });
+      if (answer.status >= 300 || answer.body.includes('<Error>')) throw refused('delete old backups', answer);
+    }
+  }
+
+  /**
+   * Yields the objects whose names begin with `folder` and `begin`, up to a thousand at a time, in the order of their names.
+   * Their names are without `folder`. The next page is on its way while the caller works.
+   */
+  async *objects(folder: string, begin = ''): AsyncGenerator<StoredObject[]> {
+    const cut = this.#base.length + folder.length;
+    for await (const page of this.#pages({ prefix: `${this.#base}${folder}${begin}` })) {
+      yield [...page.matchAll(/<Contents>(.*?)<\/Contents>/gs)].map(([, entry = '']) => ({
+        name: plain(KEY.exec(entry)?.[1] ?? '').slice(cut),
+        size: Number(SIZE.exec(entry)?.[1]),
+        etag: plain(ETAG.exec(entry)?.[1] ?? '').replaceAll('"', ''),
+      }));
+    }
+  }
+
+  /** Returns what stands between `begin` and the next slash in the names of objects, without listing these. */
+  async folders(begin: string): Promise<string[]> {
+    const prefix = `${this.#base}${begin}`;
+    const found = new Set<string>();
+    for await (const page of this.#pages({ prefix, delimiter: '/' })) {
+      for (const [, name = ''] of page.matchAll(/<CommonPrefixes>\s*<Prefix>([^<]*)\/</g))
+        found.add(plain(name).slice(prefix.length));
+    }
+    return [...found];
+  }
+
+  async *#pages(asked: Readonly<Record<string, string>>): AsyncGenerator<string> {
+    const page = (token?: string): Promise<Answer> => {
+      const query = new URLSearchParams({ 'list-type': '2', ...asked, ...(token && { 'continuation-token': token }) });
+      // A signature counts a blank as %20.
+      const coming = this.#ask({ method: 'GET', path: `?${query.toString().replaceAll('+', '%20')}` });
+      // The caller may stop before it waits for this page.
+      coming.catch(() => undefined);
+      return coming;
+    };
+    for (let next: Promise<Answer> | null = page(); next !== null; ) {
+      const answer: Answer = await next;
+      const token = /<NextContinuationToken>([^<]+)</.exec(answer.body)?.[1];
+      const hasMore = answer.body.includes('<IsTruncated>true<');
+      // A part of the list must never pass for all of it: what is not listed counts as lost.
+      const isWhole = answer.body.includes('</ListBucketResult>') && (!hasMore || token !== undefined);
+      if (answer.status >= 300 || !isWhole) throw refused('list its objects', answer);
+      next = hasMore ? page(plain(token ?? '')) : null;
+      yield answer.body;
+    }
+  }
+
+  async #ask(request: Request): Promise<Answer> {
+    const { pausesMs = SHORT_PAUSES_MS, signal } = this.#options;
+    // Before its first answer, a wrong endpoint is likelier than a passing fault.
+    const hasAnswered = this.#address !== null;
+    for (const ms of hasAnswered ? pausesMs : SHORT_PAUSES_MS) {
+      const answer = await this.#askMachines(request).catch(error => {
+        if (hasAnswered && error instanceof DeployError && !(error instanceof RoleRefused)) return null;
+        throw error;
+      });
+      if (answer !== null && !isPassing(answer)) return answer;
+      await sleep(ms, undefined, { signal }).catch(() => undefined);
+      if (signal?.aborted) break;
+    }
+    return this.#askMachines(request);
+  }
+
+  /** Asks through each machine until one reaches the bucket. */
+  async #askMachines(request: Request): Promise<Answer> {
+    const { machines, timeoutMs } = this.#options;
+    let last: unknown = null;
+    for (const ask of machines()) {
+      try {
+        const send = (service: Service) => this.#send(service, request);
+        const answer = await withStorage(ask, this.#settings, { key: 'backup', timeoutMs }, send);
+        if (answer !== null) return answer;
+      } catch (error) {
+        if (!(error instanceof DeployError) || error instanceof RoleRefused) throw error;
+        last = error;
+      }
+    }
+    throw last ?? unreached(this.#settings.location);
+  }
+
+  /** Tries each address that the bucket may have, until one has answered. */
+  async #send(service: Service, { path, ...request }: Request): Promise<Answer | null> {
+    const addresses = addressesOf(service.endpoint, placeOf(this.#settings.location).bucket);
+    const keys = await this.#login.keys(service);
+    let first: Answer | null = null;
+    for (const address of this.#address === null ? addresses : [this.#address]) {
+      const sent = service.send({ ...request, url: new URL(`${address}${path}`), keys });
+      const answer: Answer | null = first === null ? await sent : await sent.catch(() => null);
+      if (answer !== null && answer.status < 300) {
+        this.#address = address;
+        return answer;
+      }
+      first ??= answer;
+    }
+    return first;
+  }
+}
+
+const [KEY, SIZE, ETAG] = [/<Key>([^<]*)</, /<Size>(\d+)</, /<ETag>([^<]*)</] as const;
+
+const refused = (what: string, answer: Answer): DeployError =>
+  new DeployError({
+    code: 'E_STORAGE',
+    message: `The object storage refuses to ${what}: ${answer.status} (${errorOf(answer)}).`,
+    hint: isPassing(answer)
+      ? 'It was asked several times. Run this again when the service works.'
+      : 'Check the keys of the bucket. A backup needs to list, read, write and delete there; a restore to list and read.',
+  });
+
+const unreached = (location: string): DeployError =>
+  new DeployError({
+    code: 'E_UNREACHABLE',
+    message: `No machine was reached, so nobody could ask ${location}.`,
+    hint: 'Start a machine of this cluster, or check its SSH server.',
+  });
+
+const escaped = (name: string): string => name.replace(/[&<>]/g, sign => `&#${sign.charCodeAt(0)};`);
+
+const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
+const plain = (xml: string): string =>
+  xml.replace(/&(?:#(x?[\da-f]+)|(\w+));/gi, (all, code?: string, name = '') =>
+    code === undefined ? (ENTITIES[name] ?? all) : String.fromCodePoint(Number(`0${code}`)),
+  );

@@ -1,0 +1,97 @@
+import type { BackupBucket } from './backup-bucket.ts';
+import { type Listed, listedObjects, presentObjects } from './file-list.ts';
+import type { FileList, Loss, Manifest, StoredObject } from './manifest.ts';
+
+/** Counts losses by the table that they hit, and remembers only the first of each. */
+export class Losses {
+  readonly #byTable = new Map<string | null, Loss>();
+
+  add({ table, count, first }: Loss): void {
+    const before = this.#byTable.get(table);
+    this.#byTable.set(table, { table, count: count + (before?.count ?? 0), first: before?.first ?? first });
+  }
+
+  get all(): Loss[] {
+    return [...this.#byTable.values()];
+  }
+}
+
+/** Compares objects as they were listed with those that the bucket has now. */
+class Comparison {
+  readonly #lost = new Losses();
+  readonly #rewritten = new Losses();
+  #keepsDigests = false;
+  readonly #tableOf: (name: string) => string | null;
+
+  constructor(tableOf: (name: string) => string | null) {
+    this.#tableOf = tableOf;
+  }
+
+  see({ name, size, etag }: StoredObject, now: StoredObject | undefined): void {
+    const add = (to: Losses, what: string) =>
+      to.add({ table: this.#tableOf(name), count: 1, first: `${name.replace(/.*\/|\.[\da-f]{32}$/g, '')} ${what}` });
+    if (now === undefined) add(this.#lost, 'is missing');
+    else if (now.size !== size) add(this.#lost, `has ${now.size} of ${size} bytes`);
+    else if (now.etag === etag) this.#keepsDigests = true;
+    // A copy in several parts has a digest of its parts. StarRocks ends each name with the MD5 of the content.
+    else if (!now.etag.includes('-') && !name.endsWith(`.${now.etag}`)) add(this.#rewritten, 'has changed');
+  }
+
+  /** Where no digest is the old one, the backup was copied into a bucket that encrypts: its digests say nothing. */
+  get losses(): Loss[] {
+    const all = new Losses();
+    for (const loss of [...this.#lost.all, ...(this.#keepsDigests ? this.#rewritten.all : [])]) all.add(loss);
+    return all.all;
+  }
+}
+
+export interface Checked {
+  readonly losses: readonly Loss[];
+  /** Parts of the list that cannot be read: nobody knows about their objects. */
+  readonly unread: readonly string[];
+}
+
+/**
+ * Compares a snapshot with its list. Reads no data, and holds one part of the list and two pages of the bucket in memory.
+ * @param tables only what a restore of these needs; null for all
+ */
+export async function checkSnapshot(
+  listed: Listed,
+  files: FileList,
+  tables: readonly string[] | null,
+): Promise<Checked> {
+  const { folders, gaps } = files;
+  const tablesByFolder = new Map(Object.entries(folders).map(([table, folder]) => [folder, table]));
+  const comparison = new Comparison(name => tablesByFolder.get(tableFolderOf(name)) ?? null);
+  const wanted = Object.entries(folders).filter(([table]) => tables?.includes(table));
+  const isAll = wanted.length !== tables?.length;
+  const unread: string[] = [];
+  for (const begin of isAll ? [''] : ['__info', '__meta', ...wanted.map(([, folder]) => folder)]) {
+    const present = presentObjects(listed, begin);
+    let page: StoredObject[] | null = [];
+    let at = 0;
+    for await (const part of listedObjects(listed, files, begin)) {
+      if (typeof part === 'string') unread.push(part);
+      for (const object of typeof part === 'string' ? [] : part) {
+        // Both are in the order of their names.
+        while (page !== null && (page[at]?.name ?? '') < object.name)
+          if (++at >= page.length) [page, at] = [(await present.next()).value ?? null, 0];
+        comparison.see(object, page?.[at]?.name === object.name ? page[at] : undefined);
+      }
+    }
+  }
+  const isNeeded = ({ table }: Loss): boolean => isAll || table === null || tables.includes(table);
+  return { losses: [...gaps.filter(isNeeded), ...comparison.losses], unread: [...new Set(unread)] };
+}
+
+/** `__ss_content/__db_10088/__tbl_10623/` */
+const tableFolderOf = (name: string): string => /^.*?\/__tbl_\d+\//.exec(name)?.[0] ?? '';
+
+/** Compares the folder of a backup with its manifest. @returns a clause for each object that is not as it was written */
+export async function checkFolder(bucket: BackupBucket, { name, objects = [] }: Manifest): Promise<string[]> {
+  const present = new Map((await bucket.objects(`${name}/`)).map(one => [one.name, one]));
+  const comparison = new Comparison(object => object);
+  for (const object of objects) comparison.see(object, present.get(object.name));
+  const { fault } = await bucket.manifestOf(name);
+  return [...(fault === null ? [] : [fault]), ...comparison.losses.map(({ first }) => first)];
+}

@@ -1,0 +1,76 @@
+import { DeployError } from '../error.ts';
+import { type Answer, errorOf, isPassing, type Keys, keysOf, type Service } from './object-storage.ts';
+import { LOGINS, type VolumeSettings } from './storage-volume.ts';
+
+const allOf = ({ properties, secrets }: VolumeSettings): Readonly<Record<string, string>> => ({
+  ...properties,
+  ...secrets,
+});
+
+export const roleOf = (settings: VolumeSettings): string | undefined =>
+  allOf(settings)['aws.s3.iam_role_arn'] || undefined;
+
+/** Whether StarRocks logs in without the keys of cluster.yaml. They are then for this program alone. */
+export const machinesLogIn = ({ properties }: VolumeSettings): boolean =>
+  Object.keys(LOGINS).some(name => properties[name] === 'true');
+
+/** The keys of a role last an hour. */
+const RENEWED_AFTER_MS = 30 * 60_000;
+
+/** Logs in to a bucket as StarRocks does with the same keys: directly, or by taking a role with them. */
+export class BucketLogin {
+  readonly #settings: VolumeSettings;
+  #taken: { readonly keys: Keys; readonly at: number } | null = null;
+
+  constructor(settings: VolumeSettings) {
+    this.#settings = settings;
+  }
+
+  /**
+   * Returns the keys that sign the next request; null if the run has none.
+   * @throws DeployError E_STORAGE if the role is refused; Error if another try may succeed
+   */
+  async keys(service: Service): Promise<Keys | null> {
+    const own = keysOf(this.#settings);
+    const role = roleOf(this.#settings);
+    if (own === null || role === undefined || machinesLogIn(this.#settings)) return own;
+    if (this.#taken === null || Date.now() - this.#taken.at > RENEWED_AFTER_MS)
+      this.#taken = { keys: await assumeRole(service, role, own, allOf(this.#settings)), at: Date.now() };
+    return this.#taken.keys;
+  }
+}
+
+/** AssumeRole of AWS STS, with the properties that StarRocks reads for it (AwsCloudCredential.java). */
+async function assumeRole(
+  service: Service,
+  role: string,
+  own: Keys,
+  properties: Readonly<Record<string, string>>,
+): Promise<Keys> {
+  const { 'aws.s3.sts.endpoint': named, 'aws.s3.external_id': external } = properties;
+  const region = properties['aws.s3.sts.region'] || own.region;
+  const endpoint = named || `sts.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
+  const form = new URLSearchParams({
+    ...{ Action: 'AssumeRole', Version: '2011-06-15', RoleArn: role, RoleSessionName: 'starrocks-ha' },
+    ...(external && { ExternalId: external }),
+  });
+  const answer: Answer = await service.send({
+    ...{ method: 'POST', service: 'sts', body: form.toString(), keys: { ...own, region } },
+    url: new URL(endpoint.replace(/^(?!https?:\/\/)/i, 'https://')),
+  });
+  const [accessKeyId, secretAccessKey, sessionToken] = ['AccessKeyId', 'SecretAccessKey', 'SessionToken'].map(
+    name => new RegExp(`<${name}>([^<]+)<`).exec(answer.body)?.[1],
+  );
+  if (accessKeyId && secretAccessKey && sessionToken)
+    return { accessKeyId, secretAccessKey, sessionToken, region: own.region };
+  const said = `${endpoint} answers ${answer.status} (${errorOf(answer)})`;
+  if (isPassing(answer)) throw new Error(said);
+  throw new RoleRefused({
+    code: 'E_STORAGE',
+    message: `The keys of the bucket cannot take the role ${role}: ${said}.`,
+    hint: 'Check that the role trusts the owner of these keys, and `aws.s3.external_id`.',
+  });
+}
+
+/** No further try changes it. */
+export class RoleRefused extends DeployError {}
