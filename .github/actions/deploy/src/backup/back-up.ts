@@ -10,8 +10,8 @@ import { type Copy, copyDatabase, INTERRUPTED } from '../starrocks/backup/copy-d
 import { readDefinitions } from '../starrocks/backup/definitions.ts';
 import {
   type Backup,
-  backupName,
   begunIn,
+  goodBackups,
   type Manifest,
   type Missing,
   OBJECTS,
@@ -20,11 +20,11 @@ import { isProofDatabase } from '../starrocks/backup/proof-database.ts';
 import type { Database } from '../starrocks/backup/snapshot-job.ts';
 import { DATABASES, OWN_DATABASE } from '../starrocks/replicas.ts';
 import { BucketRun, type Means, prepareForAll, timeText } from './bucket-run.ts';
-import { deleteOld } from './delete-old.ts';
+import { lookAfterBackups } from './look-after-backups.ts';
 import { beginMetadata } from './metadata.ts';
+import { concludeBackup, freeName } from './new-backup.ts';
 import { prove, removeLeft } from './prove.ts';
 import { snapshotCluster } from './snapshot-cluster.ts';
-import { tellPrometheus } from './tell-prometheus.ts';
 
 /**
  * Copies all databases into the bucket of cluster.yaml, with the statements for what StarRocks leaves out and the
@@ -46,8 +46,8 @@ async function carryOut(run: BucketRun): Promise<void> {
   await run.observe();
   if (options.desired.cluster.shared_data !== undefined) return snapshotCluster(run);
   const databases = await databasesOf(sql);
-  const before = await bucket.backups();
-  const mustProve = databases.length > 0 && needsProof(options, before, run.started);
+  const before = await run.backups();
+  const mustProve = databases.length > 0 && needsProof(options, goodBackups(before), run.started);
   run.plan([
     ...databases.map(({ name }) => ({ title: `back up ${name}`, reason: 'it has data' })),
     METADATA,
@@ -58,7 +58,7 @@ async function carryOut(run: BucketRun): Promise<void> {
 
   const repository = await run.openRepository();
   await removeLeft(run);
-  const name = backupName(run.started);
+  const name = await freeName(run, run.started);
   const saveMetadata = await beginMetadata(run, name);
   run.doing('reading users, grants and views');
   const definitions = await readDefinitions(sql);
@@ -68,25 +68,21 @@ async function carryOut(run: BucketRun): Promise<void> {
   const listed = new Set(before.flatMap(one => Object.values(one.databases).map(({ snapshot }) => snapshot)));
   const copies = await copyAll(run, databases, { repository, listed });
   // Where nothing could be copied, a manifest would look like a backup.
-  if (copies.size === 0 && databases.length > 0) return;
+  if (copies.size === 0 && databases.length > 0) return lookAfterBackups(run);
   let saved: Pick<Manifest, 'metadata'> = {};
   await run.each([METADATA], 'E_METADATA', async () => {
     const metadata = await saveMetadata();
     saved = { metadata };
     return `image ${metadata.image} of ${metadata.host}, encrypted`;
   });
-  run.doing('writing the manifest');
   const missing = missingFrom(databases, copies, run.problems);
-  const manifest = await conclude(run, copies, { name, release: run.release, repository, missing, ...saved });
+  const manifest = await concludeBackup(run, { name, repository, missing, ...saved }, copies);
   const tables = [...copies.values()].flatMap(one => one.tables);
   const done = `${plural(copies.size, 'database')} with ${plural(tables.length, 'table')}`;
   run.headline = `backed up ${done} to ${settings.location}, as ${name}`;
   if (run.problems.length > 0) notes.push(`The backup ${name} has the rest: ${done}.`);
   if (mustProve) await run.each([manifest], 'E_BACKUP', one => proveNew(run, one));
-  // If this backup lacks rows, an older one is needed.
-  const isBad = run.problems.some(({ code }) => code === 'E_ROWS_LOST');
-  if (!isBad) await deleteOld(run, options.desired.cluster.backup?.keep ?? Number.POSITIVE_INFINITY);
-  await tellPrometheus(run);
+  await lookAfterBackups(run);
   run.doing(null);
 }
 
@@ -131,25 +127,6 @@ const missingFrom = (databases: readonly Database[], copies: Copies, problems: r
     return copies.get(name)?.missing ?? [{ what: name, why }];
   });
 
-/** Writes the manifest last: with it, the backup exists. */
-async function conclude(
-  run: BucketRun,
-  copies: Copies,
-  about: Pick<Manifest, 'name' | 'release' | 'repository' | 'missing' | 'metadata'>,
-): Promise<Manifest> {
-  const { cluster } = run.options.desired.cluster;
-  const each = <T>(of: (copy: Copy) => T) =>
-    Object.fromEntries([...copies].map(([database, copy]) => [database, of(copy)]));
-  await run.writeJson(
-    `${about.name}/${OBJECTS.rows}`,
-    each(copy => copy.rows),
-  );
-  const databases = each(({ snapshot, timestamp, as_of, tables }) => ({ snapshot, timestamp, as_of, tables }));
-  const manifest: Manifest = { format: 1, cluster, ...about, databases };
-  await run.writeJson(`${about.name}/${OBJECTS.manifest}`, manifest);
-  return manifest;
-}
-
 const METADATA = { title: 'back up the metadata of the FEs', reason: 'BEs cannot read their data without it' };
 const PROOF = { title: 'prove the backup', reason: 'the last proof will be too old' };
 
@@ -162,7 +139,7 @@ function needsProof({ desired }: RunOptions, before: readonly Backup[], now: Dat
 }
 
 /** A backup is no worse because nobody could prove it today; the next one tries again. */
-async function proveNew(run: BucketRun, manifest: Manifest): Promise<string> {
+async function proveNew(run: BucketRun, manifest: Backup): Promise<string> {
   try {
     return await prove(run, manifest, manifest.repository);
   } catch (error) {

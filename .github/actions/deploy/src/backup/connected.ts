@@ -1,14 +1,12 @@
-import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { DeployError } from '../error.ts';
 import { Machines } from '../run/fleet.ts';
 import { Logins } from '../run/logins.ts';
-import { openBucket } from '../run/look-at-backups.ts';
 import type { RunOptions } from '../run/run-state.ts';
 import type { BackupBucket } from '../starrocks/backup/backup-bucket.ts';
 import { ClusterSql } from '../starrocks/backup/cluster-sql.ts';
-import { type VolumeSettings, volumeSettings } from '../starrocks/storage-volume.ts';
+import type { VolumeSettings } from '../starrocks/storage-volume.ts';
 import { ROOT } from '../world/place.ts';
 import type { World } from '../world/world.ts';
+import { backupPlace } from './backup-place.ts';
 
 /** An election takes up to 50 s, and an FE that restarts about as long. */
 const GAP = { limitMs: 120_000, pauseMs: 1000 };
@@ -26,11 +24,12 @@ export class Connected {
   constructor(options: RunOptions, gap = GAP) {
     const { cluster } = options.desired;
     const { user = ROOT, fe_ports, timeouts } = cluster;
-    this.settings = volumeSettings(declared(cluster), options.service_secrets ?? {});
     this.machines = new Machines(options);
     const { live } = this.machines;
     const timeoutMs = timeouts.query * 1000;
-    this.bucket = openBucket(this.machines, cluster, this.settings);
+    const { settings, bucket } = backupPlace(options, this.machines);
+    this.settings = settings;
+    this.bucket = bucket;
     const logins = new Logins([], { user, port: fe_ports.query_port, timeoutMs });
     this.sql = new ClusterSql({
       ...{ frontends: () => live.frontends(), way: ask => logins.way(ask), password: options.password, ...gap },
@@ -49,13 +48,4 @@ export class Connected {
     for (const address of this.machines.connections.addresses) this.machines.connections.disconnect(address);
     this.hosts = await this.machines.observeMachines();
   }
-}
-
-function declared({ backup }: ClusterJson): NonNullable<ClusterJson['backup']> {
-  if (backup !== undefined) return backup;
-  throw new DeployError({
-    code: 'E_BACKUP',
-    message: 'cluster.yaml does not say where backups go.',
-    hint: 'Write `location`, `properties` and `secrets` under `backup`, and run `npm run compile`. .github/actions/deploy/README.md shows how.',
-  });
 }
