@@ -1,9 +1,11 @@
 import type { Disk, Setting } from '../be/heartbeat-message.ts';
 import type { Backup } from './backups.ts';
 import type { Repository } from './repositories.ts';
+import type { ResourceGroup } from './resource-groups.ts';
 import type { Restore } from './restores.ts';
 import type { RunMode } from './run-mode.ts';
 import type { StorageVolume } from './storage-volumes.ts';
+import type { View } from './views.ts';
 import type { WrittenTable } from './written-tables.ts';
 
 /** The state of a cluster: every FE has a copy, but only the leader changes it. */
@@ -15,6 +17,12 @@ export interface ClusterState {
   readonly users: Readonly<Record<string, User>>;
   /** Privileges of the roles that users have created, such as `OPERATE ON SYSTEM`. */
   readonly roles: Readonly<Record<string, readonly string[]>>;
+  /** The roles that were granted to a role. */
+  readonly roles_of_roles?: Readonly<Record<string, readonly string[]>>;
+  readonly groups?: Readonly<Record<string, ResourceGroup>>;
+  /** Global variables that somebody has set. */
+  readonly variables?: Readonly<Record<string, string>>;
+  readonly views?: readonly View[];
   readonly next_frontend_id: number;
   readonly next_id: number;
   /** Journal entry that the next image must include (ALTER SYSTEM CREATE IMAGE); 0 before the first. */
@@ -104,7 +112,11 @@ export interface Backend {
 export interface User {
   readonly password_hash: string;
   readonly roles: readonly string[];
-  readonly roles_active: boolean;
+  /** Those of `roles` that are in force at a login. */
+  readonly default_roles: readonly string[];
+  /** `%` if absent. */
+  readonly host?: string;
+  readonly properties?: Readonly<Record<string, string>>;
   /** What the user may do without any role. */
   readonly grants: readonly string[];
 }
@@ -126,7 +138,7 @@ export const emptyState: ClusterState = {
 };
 
 export function foundedBy(name: string, host: string, editLogPort: number, run_mode: RunMode): ClusterState {
-  const root: User = { password_hash: '', roles: ['root'], roles_active: true, grants: [] };
+  const root: User = { password_hash: '', roles: ['root'], default_roles: ['root'], grants: [] };
   const state = addFrontend({ ...emptyState, run_mode, users: { root } }, name, host, editLogPort, 'FOLLOWER');
   return { ...state, frontends: state.frontends.map(fe => ({ ...fe, joined: true })) };
 }

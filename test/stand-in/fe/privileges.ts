@@ -3,20 +3,20 @@ import { SqlError } from './sql-error.ts';
 import type { Statement } from './statement.ts';
 
 /** One of the privileges is enough; an empty list needs none. */
-interface Need {
+export interface Need {
   readonly on: string;
   /** Names of all objects of its kind, as GRANT writes them. */
   readonly all?: string;
   readonly privileges: readonly string[];
 }
 
-const onSystem = (...privileges: readonly string[]): Need => ({ on: 'SYSTEM', privileges });
+export const onSystem = (...privileges: readonly string[]): Need => ({ on: 'SYSTEM', privileges });
 const onVolume = (volume: string, privilege: string): Need => ({
   on: `STORAGE VOLUME ${volume}`,
   all: VOLUMES,
   privileges: [privilege],
 });
-const onTable = ({ database, table }: { database: string; table: string }, privilege: string): Need => ({
+export const onTable = ({ database, table }: { database: string; table: string }, privilege: string): Need => ({
   on: `TABLE ${table}`,
   all: `ALL TABLES IN DATABASE ${database}`,
   privileges: [privilege],
@@ -26,8 +26,6 @@ const VOLUMES = 'ALL STORAGE VOLUMES';
 
 /** Throws SqlError if the user lacks a privilege (AuthorizerStmtVisitor.java). */
 export function authorize(state: ClusterState, name: string, statement: Statement): void {
-  if (statement.kind === 'grantRole' && /root|cluster_admin/.test(statement.role) && name !== 'root')
-    throw new SqlError('Can not grant root or cluster_admin role except root user');
   const need = needOf(statement, name);
   if (need.privileges.length > 0 && !need.privileges.some(one => may(state, name, one, need)))
     throw denied(state.users[name], need);
@@ -46,7 +44,7 @@ export const seesVolumes = (state: ClusterState, name: string): boolean =>
   may(state, name, 'ANY', { on: VOLUMES, all: VOLUMES });
 
 /** The roles that are in force for this user: only after SET DEFAULT ROLE, or if CREATE USER named them. */
-export const activeRoles = (user: User | undefined): readonly string[] => (user?.roles_active ? user.roles : []);
+export const activeRoles = (user: User | undefined): readonly string[] => user?.default_roles ?? [];
 
 /** Nobody can grant NODE and GRANT by themselves: they belong to built-in roles (AuthorizationMgr.initBuiltinRoles). */
 function may(state: ClusterState, name: string, privilege: string, { on, all }: Pick<Need, 'on' | 'all'>): boolean {
@@ -54,9 +52,11 @@ function may(state: ClusterState, name: string, privilege: string, { on, all }: 
   const roles = activeRoles(user);
   if (roles.includes('root')) return true;
   if (privilege === 'NODE') return roles.includes('cluster_admin');
-  if (privilege === 'GRANT') return roles.includes('user_admin');
+  if (privilege === 'GRANT' || privilege === 'IMPERSONATE') return roles.includes('user_admin');
   if (roles.includes('db_admin')) return true;
-  const grants = [...(user?.grants ?? []), ...roles.flatMap(role => state.roles[role] ?? [])];
+  const grants = [...(user?.grants ?? []), ...roles.flatMap(role => state.roles[role] ?? [])].map(grant =>
+    grant.replace(/ WITH GRANT OPTION$/, ''),
+  );
   const objects = [on, all].filter(object => object !== undefined);
   if (privilege === 'ANY') return grants.some(grant => objects.some(object => grant.endsWith(` ON ${object}`)));
   return objects.some(object => grants.includes(`${privilege} ON ${object}`));
@@ -73,20 +73,20 @@ function needOf(statement: Statement, name: string): Need {
     case 'showVolumes':
     case 'showWarehouses':
     case 'databaseNames':
-    case 'showResourceGroups':
+    case 'use':
+    case 'whoAmI':
+    case 'countInData':
     case 'partitionVersions':
     case 'clusterSnapshots':
       return onSystem();
-    case 'showRoles':
-    case 'showAuthentication':
-    case 'showGrants':
-      return onSystem('GRANT');
-    case 'showCreate':
+    case 'askCatalog':
+    case 'changeCatalog':
+      return statement.need;
+    case 'executeAs':
+      return { on: `USER ${statement.user}`, privileges: ['IMPERSONATE'] };
     case 'describeTable':
     case 'temporaryPartitions':
       return onTable(statement, 'ANY');
-    case 'routineLoads':
-      return onSystem();
     case 'countPartitions':
       return onSystem();
     case 'createRepository':
@@ -118,7 +118,6 @@ function needOf(statement: Statement, name: string): Need {
       return { on: `DATABASE ${statement.database}`, privileges: ['DROP'] };
     case 'createTable':
       return { on: `DATABASE ${statement.database}`, privileges: ['CREATE TABLE'] };
-    case 'setReplicas':
     case 'renameTable':
     case 'swapTables':
       return onTable(statement, 'ALTER');
@@ -131,12 +130,6 @@ function needOf(statement: Statement, name: string): Need {
       return onTable(statement, 'SELECT');
     case 'setPassword':
       return statement.user === null || statement.user === name ? onSystem() : onSystem('GRANT');
-    case 'createUser':
-    case 'createRole':
-    case 'grant':
-    case 'grantRole':
-    case 'setDefaultRole':
-      return onSystem('GRANT');
     case 'showFrontends':
     case 'showBackends':
     case 'showComputeNodes':
@@ -155,8 +148,8 @@ function needOf(statement: Statement, name: string): Need {
 }
 
 function denied(user: User | undefined, { privileges, on }: Need): SqlError {
-  const roles = user?.roles.join(', ') ?? '';
-  const [current, inactive] = user?.roles_active === true ? [roles, 'NONE'] : ['NONE', roles];
+  const others = (user?.roles ?? []).filter(role => !activeRoles(user).includes(role));
+  const [current, inactive] = [activeRoles(user), others].map(roles => roles.join(', ') || 'NONE');
   const need = `you need (at least one of) the ${privileges.join(',')} privilege(s) on ${on} for this operation`;
   const advice =
     'Please ask the admin to grant permission(s) or try activating existing roles using <set [default] role>';

@@ -2,6 +2,7 @@ import type { Backend, ClusterState } from './cluster-state.ts';
 import type { Table } from './rows.ts';
 import { SqlError } from './sql-error.ts';
 import { countTablets, mainReplicas, total } from './tablets.ts';
+import type { View } from './views.ts';
 import { lags } from './written-tables.ts';
 
 /** A table, as its definition is. */
@@ -33,6 +34,9 @@ export function definedTables(state: ClusterState): readonly Defined[] {
       ([table, { backends }]): Defined => ({ database, table, type: 'OLAP', replicas: backends.length }),
     ),
   );
+  const materialized = (state.views ?? []).flatMap(({ database, table, type }): Defined[] =>
+    type === 'VIEW' ? [] : [{ database, table, type, replicas: 1 }],
+  );
   const backends = state.backends.filter(be => be.kind === 'backend').length;
   const own: Defined = {
     database: STATISTICS,
@@ -40,7 +44,7 @@ export function definedTables(state: ClusterState): readonly Defined[] {
     type: 'OLAP',
     replicas: Math.min(3, backends),
   };
-  const more = [...(backends > 0 ? [own] : []), ...written];
+  const more = [...(backends > 0 ? [own] : []), ...written, ...materialized];
   if (!hasShop) return more;
   return [
     { ...MAIN, type: 'OLAP', replicas },
@@ -82,11 +86,12 @@ export function checkReplicas(state: ClusterState): void {
   throw new SqlError(`It will cause insufficient BE number if these BEs are decommissioned ${why}`);
 }
 
-const databasesOf = (state: ClusterState): readonly string[] => [
+export const databasesOf = (state: ClusterState): readonly string[] => [
   ...new Set([...definedTables(state).map(({ database }) => database), ...Object.keys(state.databases ?? {})]),
 ];
 const FIRST_DATABASE = 10_001;
 const FIRST_TABLE = 11_001;
+const FIRST_VIEW = 11_901;
 /** Id, name and number of tables. None of these tables has tablets. */
 const BUILT_IN = [
   ['1', 'information_schema', '58'],
@@ -101,7 +106,7 @@ export function databaseFolder(state: ClusterState, path: string): Table | null 
   if (path === 'dbs') return databaseRows(names, tables);
   const database = names[Number(databaseId) - FIRST_DATABASE] ?? BUILT_IN.find(([id]) => id === databaseId)?.[1];
   if (database === undefined) return null;
-  if (end === undefined) return tableRows(tables, database);
+  if (end === undefined) return tableRows(tables, state.views ?? [], database);
   const table = tables[Number(tableId) - FIRST_TABLE];
   return table === undefined ? null : partitionRows(table);
 }
@@ -138,16 +143,23 @@ const databaseRows = (names: readonly string[], tables: readonly Defined[]): Tab
 });
 
 /** TablesProcDir.java */
-const tableRows = (tables: readonly Defined[], name: string): Table => ({
+const tableRows = (tables: readonly Defined[], views: readonly View[], name: string): Table => ({
   columns: [
     ...'TableId TableName IndexNum PartitionColumnName PartitionNum State Type LastConsistencyCheckTime'.split(' '),
     ...'ReplicaCount PartitionType StoragePath'.split(' '),
   ],
-  rows: tables.flatMap(({ database, table, type, replicas }, at) =>
-    database === name
-      ? [[FIRST_TABLE + at, table, 1, '', 1, 'NORMAL', type, 'NULL', replicas, 'UNPARTITIONED', 'NULL'].map(String)]
-      : [],
-  ),
+  rows: [
+    ...tables.flatMap(({ database, table, type, replicas }, at) =>
+      database === name
+        ? [[FIRST_TABLE + at, table, 1, '', 1, 'NORMAL', type, 'NULL', replicas, 'UNPARTITIONED', 'NULL'].map(String)]
+        : [],
+    ),
+    ...views.flatMap(({ database, table, type }, at) =>
+      database === name && type === 'VIEW'
+        ? [[FIRST_VIEW + at, table, 'NULL', 'NULL', 1, 'NULL', type, 'NULL', 0, 'UNPARTITIONED', 'NULL'].map(String)]
+        : [],
+    ),
+  ],
 });
 
 /** PartitionsProcDir.java */

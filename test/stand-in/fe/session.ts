@@ -2,26 +2,18 @@ import { isIP } from 'node:net';
 import { now, ownZone, timeIn } from '../process/clock.ts';
 import { buildName } from '../process/release.ts';
 import { newOperation } from '../releases.ts';
+import { whoAmI } from './accounts.ts';
 import { alter } from './alter.ts';
 import { backupRows, dropSnapshot, snapshotRows, taskRows } from './backups.ts';
 import { beValueRows, setBeValue } from './be-values.ts';
 import { type ClusterState, emptyState } from './cluster-state.ts';
 import { pushConfig } from './config-push.ts';
-import {
-  authenticationRows,
-  checksumRow,
-  columnRows,
-  countRows,
-  createRow,
-  grantRows,
-  partitionRows,
-  resourceGroupRows,
-  roleRows,
-} from './definition-rows.ts';
+import { checksumRow, columnRows, countRows } from './definition-rows.ts';
 import { forwardToLeader } from './forward.ts';
 import { type FrontendProcess, processOf } from './frontend-process.ts';
 import { type HostPort, readHostPort } from './host-port.ts';
 import { killQuery, waitIn } from './kill.ts';
+import { partitionRows, storedCounts } from './partition-rows.ts';
 import { activeRoles, authorize, seesVolumes } from './privileges.ts';
 import { databaseFolder, replicaStatusRows, statisticRows } from './replicas.ts';
 import { NoMajority } from './replication.ts';
@@ -42,16 +34,21 @@ export type Result = Table | null;
 /** One client's session on one FE. */
 export interface Session {
   readonly fe: FrontendProcess;
-  readonly user: string;
+  /** EXECUTE AS changes it. */
+  user: string;
   /** `address:port` */
   readonly client: string;
   readonly connection: number;
   time_zone: string;
   forward_to_leader: boolean;
+  /** Of its last USE. */
+  database?: string | undefined;
+  /** COUNT(*) never takes the numbers that the FE has stored. */
+  counts_in_data?: boolean;
 }
 
 /** The part of a session that the leader needs for a forwarded statement. */
-export type Asker = Readonly<Pick<Session, 'user' | 'time_zone'>>;
+export type Asker = Readonly<Pick<Session, 'user' | 'time_zone' | 'database'>>;
 
 const local: ReadonlySet<Statement['kind']> = new Set([
   'showConfig',
@@ -60,6 +57,10 @@ const local: ReadonlySet<Statement['kind']> = new Set([
   'killQuery',
   'forwardToLeader',
   'timeZone',
+  'use',
+  'executeAs',
+  'whoAmI',
+  'countInData',
   'nothing',
 ]);
 
@@ -81,8 +82,12 @@ export async function execute(session: Session, sql: string): Promise<Result> {
   const here = local.has(statement.kind) || (statement.kind === 'showProc' && !session.forward_to_leader);
   if (here) return answerHere(session, statement);
   if (RUN_ON_BACKENDS.has(statement.kind)) await reachBackends(session.fe);
-  const { fe, user, time_zone } = session;
-  const by = { user, time_zone };
+  const { fe, user, time_zone, database } = session;
+  if (statement.kind === 'countPartitions' && session.counts_in_data !== true) {
+    const stored = storedCounts(fe.replication.state ?? emptyState, statement.parts);
+    if (stored !== null) return stored;
+  }
+  const by = { user, time_zone, database };
   return fe.replication.isLeader ? lead(fe, by, statement, nodes) : forwardToLeader(fe, by, sql);
 }
 
@@ -120,7 +125,11 @@ async function answerHere(session: Session, statement: Statement): Promise<Resul
         rows: fe.config.rows(statement.pattern),
       };
     case 'showRestore':
-      return restoreRows(fe.replication.state ?? emptyState, session.time_zone, statement.database);
+      return restoreRows(
+        fe.replication.state ?? emptyState,
+        { zone: session.time_zone, isLeader: fe.replication.isLeader },
+        statement.database,
+      );
     case 'select':
       for (const column of statement.columns)
         await waitIn(session.connection, 1000 * Number(/^sleep\((\d+)\)$/.exec(column)?.[1] ?? 0));
@@ -130,6 +139,17 @@ async function answerHere(session: Session, statement: Statement): Promise<Resul
       };
     case 'killQuery':
       killQuery(statement.connection);
+      return null;
+    case 'use':
+      session.database = statement.database;
+      return null;
+    case 'executeAs':
+      session.user = statement.user;
+      return null;
+    case 'whoAmI':
+      return whoAmI(fe.replication.state ?? emptyState, session.user);
+    case 'countInData':
+      session.counts_in_data = true;
       return null;
     case 'forwardToLeader':
       session.forward_to_leader = /^(true|1|on)$/i.test(statement.value);
@@ -192,22 +212,13 @@ async function lead(fe: FrontendProcess, by: Asker, statement: Statement, nodes:
     case 'dropSnapshot':
       await dropSnapshot(fe, state, statement);
       return null;
-    case 'showRoles':
-      return roleRows(state);
-    case 'showAuthentication':
-      return authenticationRows(state);
-    case 'showGrants':
-      return grantRows(state, statement);
-    case 'showResourceGroups':
-      return resourceGroupRows();
-    case 'showCreate':
-      return createRow(state, statement);
+    case 'askCatalog':
+      return statement.answer(state, by);
     case 'temporaryPartitions':
-    case 'routineLoads':
       // The stand-in has none.
       return { columns: ['Name'], rows: [] };
     case 'partitionVersions':
-      return partitionRows(state, statement.database);
+      return partitionRows(state, statement.database, fe.release);
     case 'describeTable':
       return columnRows;
     case 'checksum':
@@ -260,19 +271,19 @@ async function lead(fe: FrontendProcess, by: Asker, statement: Statement, nodes:
       const before = new Set(state.storage_volumes);
       const changed = alterVolumes(state, statement).storage_volumes.filter(volume => !before.has(volume));
       for (const volume of changed) await checkAccess(fe, volume);
-      await write(fe, by.user, statement, nodes);
+      await write(fe, by, statement, nodes);
       return null;
     }
     case 'restore':
       await checkSnapshot(fe, state, statement);
-      await write(fe, by.user, statement, nodes);
+      await write(fe, by, statement, nodes);
       return null;
     case 'createRepository':
       await checkRepository(fe, statement);
-      await write(fe, by.user, statement, nodes);
+      await write(fe, by, statement, nodes);
       return null;
     default:
-      await write(fe, by.user, statement, nodes);
+      await write(fe, by, statement, nodes);
       return null;
   }
 }
@@ -290,11 +301,11 @@ async function transferLeader(fe: FrontendProcess, [node]: readonly HostPort[]):
 
 async function write(
   fe: FrontendProcess,
-  user: string,
+  asker: Asker,
   statement: Statement,
   nodes: readonly HostPort[],
 ): Promise<void> {
-  const by = { user, leader: fe.me.host };
+  const by = { ...asker, leader: fe.me.host };
   try {
     await fe.replication.change((state, index) =>
       statement.kind === 'createImage'

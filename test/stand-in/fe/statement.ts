@@ -1,23 +1,26 @@
 import { SINCE } from '#compiler/releases/release-table.ts';
 import { isAtLeast } from '../process/release.ts';
 import { passwordHash } from '../wire/mysql-packets.ts';
+import { ACCOUNT_RULES } from './accounts.ts';
 import { type BackupQuestion, type BackupStatement, parseBackupStatement } from './backup-statement.ts';
+import { type CatalogStatement, plain, propertiesIn, TABLE } from './catalog-rule.ts';
 import type { Backend } from './cluster-state.ts';
+import { GROUP_RULES } from './resource-groups.ts';
+import { TABLE_RULES } from './table-statements.ts';
+import { VARIABLE_RULES } from './variables.ts';
+import { VIEW_RULES } from './views.ts';
 import { parseVolumeStatement, type VolumeQuestion, type VolumeStatement } from './volume-statement.ts';
 
 /** The statements that the stand-in knows. */
 export type Statement =
   | { readonly kind: 'showFrontends' | 'showBackends' | 'showComputeNodes' | 'createImage' | 'nothing' }
   | { readonly kind: 'showWarehouses' | 'changeWarehouse' }
-  | { readonly kind: 'showRoles' | 'showAuthentication' | 'showResourceGroups' }
-  /** One of both. */
-  | { readonly kind: 'showGrants'; readonly role?: string; readonly user?: string }
   | {
-      readonly kind: 'showCreate' | 'temporaryPartitions' | 'describeTable' | 'checksum';
+      readonly kind: 'temporaryPartitions' | 'describeTable' | 'checksum';
       readonly database: string;
       readonly table: string;
     }
-  | { readonly kind: 'routineLoads' | 'partitionVersions'; readonly database: string }
+  | { readonly kind: 'partitionVersions'; readonly database: string }
   | {
       readonly kind: 'countPartitions';
       readonly parts: readonly { readonly part: string; readonly database: string; readonly table: string }[];
@@ -31,7 +34,6 @@ export type Statement =
       readonly table: string;
       readonly but: string | null;
     }
-  | { readonly kind: 'setReplicas'; readonly database: string; readonly table: string; readonly replicas: number }
   | { readonly kind: 'showConfig'; readonly pattern: string }
   /** `id`: null for all BEs. */
   | { readonly kind: 'beValues'; readonly id: string | null; readonly names: readonly string[] }
@@ -49,26 +51,14 @@ export type Statement =
   | { readonly kind: 'decommission' | 'cancelDecommission'; readonly nodes: readonly string[] }
   | { readonly kind: 'setLocation'; readonly node: string; readonly location: string }
   | { readonly kind: 'setPassword'; readonly user: string | null; readonly password_hash: string }
-  | {
-      readonly kind: 'createUser';
-      readonly user: string;
-      readonly password_hash: string;
-      readonly default_roles: readonly string[];
-    }
-  | { readonly kind: 'createRole'; readonly role: string }
-  | { readonly kind: 'grantRole'; readonly role: string; readonly user: string }
-  /** `grants`: `OPERATE ON SYSTEM` … */
-  | {
-      readonly kind: 'grant';
-      readonly grants: readonly string[];
-      readonly to: 'users' | 'roles';
-      readonly name: string;
-    }
-  | { readonly kind: 'setDefaultRole'; readonly user: string }
+  | { readonly kind: 'executeAs'; readonly user: string }
+  | { readonly kind: 'use'; readonly database: string }
+  | { readonly kind: 'whoAmI' | 'countInData' }
   | { readonly kind: 'databaseNames'; readonly name: string }
   | { readonly kind: 'replicas'; readonly database: string; readonly table: string }
   | { readonly kind: 'countRows'; readonly database: string; readonly table: string; readonly last: number }
   | TableStatement
+  | CatalogStatement
   | BackupStatement
   | BackupQuestion
   | VolumeStatement
@@ -85,7 +75,12 @@ export type TableStatement =
       readonly table: string;
       readonly other: string;
     }
-  | { readonly kind: 'createTable'; readonly database: string; readonly table: string; readonly replicas: number }
+  | {
+      readonly kind: 'createTable';
+      readonly database: string;
+      readonly table: string;
+      readonly properties: Readonly<Record<string, string>>;
+    }
   | { readonly kind: 'insertRow'; readonly database: string; readonly table: string; readonly row: number };
 
 /** StarRocks does not understand this statement either. */
@@ -110,17 +105,10 @@ const grammar: readonly (readonly [pattern: string, make: (groups: Groups) => St
   ['SHOW COMPUTE NODES', () => ({ kind: 'showComputeNodes' })],
   ['SHOW WAREHOUSES', () => ({ kind: 'showWarehouses' })],
   ['(?:CREATE|DROP|SUSPEND|RESUME) WAREHOUSE .+', () => ({ kind: 'changeWarehouse' })],
-  ['SHOW ROLES', () => ({ kind: 'showRoles' })],
-  ['SHOW ALL AUTHENTICATION', () => ({ kind: 'showAuthentication' })],
-  ['SHOW RESOURCE GROUPS ALL', () => ({ kind: 'showResourceGroups' })],
-  ['SHOW GRANTS FOR ROLE `([^`]+)`', ([role = '']) => ({ kind: 'showGrants', role })],
-  [`SHOW GRANTS FOR ${account}`, ([user = '']) => ({ kind: 'showGrants', user })],
-  [`SHOW CREATE TABLE ${quotedTable}`, ([database = '', table = '']) => ({ kind: 'showCreate', database, table })],
   [
     `SHOW TEMPORARY PARTITIONS FROM ${quotedTable}`,
     ([database = '', table = '']) => ({ kind: 'temporaryPartitions', database, table }),
   ],
-  ['SHOW ROUTINE LOAD FROM `([^`]+)`', ([database = '']) => ({ kind: 'routineLoads', database })],
   [
     `SELECT TABLE_NAME, PARTITION_NAME, PARTITION_ID, VISIBLE_VERSION, DATA_SIZE FROM information_schema\\.partitions_meta WHERE DB_NAME = ${str} ORDER BY PARTITION_ID`,
     ([database = '']) => ({ kind: 'partitionVersions', database }),
@@ -143,12 +131,6 @@ const grammar: readonly (readonly [pattern: string, make: (groups: Groups) => St
   [
     `ADMIN SHOW REPLICA STATUS FROM \`([^\`]+)\`\\.\`([^\`]+)\`(?: PARTITION \\([^)]+\\))?(?: WHERE STATUS != ${str})?`,
     ([database = '', table = '', but = null]) => ({ kind: 'replicaStatus', database, table, but }),
-  ],
-  [
-    `ALTER TABLE \`?(\\w+)\`?\\.\`?(\\w+)\`?(?: MODIFY PARTITION \\( ?\\* ?\\))? SET \\( ?["']replication_num["'] ?= ?${str} ?\\)`,
-    ([database = '', table = '', replicas = '']) => ({
-      ...{ kind: 'setReplicas', database, table, replicas: Number(replicas) },
-    }),
   ],
   [`ADMIN SHOW FRONTEND CONFIG(?: LIKE ${str})?`, ([pattern = '%']) => ({ kind: 'showConfig', pattern })],
   [
@@ -210,34 +192,10 @@ const grammar: readonly (readonly [pattern: string, make: (groups: Groups) => St
     `SET PASSWORD FOR ${account} = PASSWORD ?\\( ?${str} ?\\)`,
     ([user = '', password = '']) => ({ kind: 'setPassword', user, password_hash: passwordHash(password) }),
   ],
-  [
-    `CREATE USER(?: IF NOT EXISTS)? ${account} IDENTIFIED BY ${str}`,
-    ([user = '', password = '']) => ({
-      ...{ kind: 'createUser', user, password_hash: passwordHash(password), default_roles: [] },
-    }),
-  ],
-  [
-    `CREATE USER(?: IF NOT EXISTS)? ${account} IDENTIFIED WITH mysql_native_password AS '\\*([0-9a-f]{40})'(?: DEFAULT ROLE (\\w+(?: ?, ?\\w+)*))?`,
-    ([user = '', hash = '', roles = '']) => ({
-      ...{
-        kind: 'createUser',
-        user,
-        password_hash: hash.toLowerCase(),
-        default_roles: roles === '' ? [] : roles.split(/\s*,\s*/),
-      },
-    }),
-  ],
-  ['CREATE ROLE IF NOT EXISTS `?(\\w+)`?', ([role = '']) => ({ kind: 'createRole', role })],
-  [
-    `GRANT (.+) ON (.+) TO ROLE [\`']?(\\w+)[\`']?`,
-    ([list = '', on = '', name = '']) => ({ kind: 'grant', grants: grantsOf(list, on), to: 'roles', name }),
-  ],
-  [
-    `GRANT (.+) ON (.+) TO(?: USER)? ${account}(?: WITH GRANT OPTION)?`,
-    ([list = '', on = '', name = '']) => ({ kind: 'grant', grants: grantsOf(list, on), to: 'users', name }),
-  ],
-  [`GRANT ["']?(\\w+)["']? TO(?: USER)? ${account}`, ([role = '', user = '']) => ({ kind: 'grantRole', role, user })],
-  [`SET DEFAULT ROLE ALL TO ${account}`, ([user = '']) => ({ kind: 'setDefaultRole', user })],
+  [`EXECUTE AS ${account} WITH NO REVERT`, ([user = '']) => ({ kind: 'executeAs', user })],
+  ['SELECT CURRENT_USER\\(\\) AS who, CURRENT_ROLE\\(\\) AS roles', () => ({ kind: 'whoAmI' })],
+  ['USE `?(\\w+)`?', ([database = '']) => ({ kind: 'use', database })],
+  ['SET enable_rewrite_simple_agg_to_meta_scan ?= ?false', () => ({ kind: 'countInData' })],
   ['SET(?: SESSION)? forward_to_leader ?= ?(\\w+)', ([value = '']) => ({ kind: 'forwardToLeader', value })],
   [`SET(?: SESSION)? time_zone ?= ?${str}`, ([zone = '']) => ({ kind: 'timeZone', zone })],
   [
@@ -267,8 +225,8 @@ const grammar: readonly (readonly [pattern: string, make: (groups: Groups) => St
   ],
   ['DROP DATABASE IF EXISTS `?(\\w+)`?(?: FORCE)?', ([database = '']) => ({ kind: 'dropDatabase', database })],
   [
-    'DROP TABLE IF EXISTS `?(\\w+)`?\\.`?(\\w+)`? FORCE',
-    ([database = '', table = '']) => ({ kind: 'dropTable', database, table }),
+    `DROP TABLE IF EXISTS ${TABLE} FORCE`,
+    ([database, table]) => ({ kind: 'dropTable', database: plain(database), table: plain(table) }),
   ],
   [
     'ALTER TABLE `?(\\w+)`?\\.`?(\\w+)`? (RENAME|SWAP WITH) `?(\\w+)`?',
@@ -276,20 +234,12 @@ const grammar: readonly (readonly [pattern: string, make: (groups: Groups) => St
       ...{ kind: /^rename$/i.test(how) ? 'renameTable' : 'swapTables', database, table, other },
     }),
   ],
-  ['ALTER TABLE \\S+ SET \\("dynamic_partition\\.enable" = "\\w+"\\)', () => ({ kind: 'nothing' })],
   [`SHOW DATABASES LIKE ${str}`, ([name = '']) => ({ kind: 'databaseNames', name })],
   [
-    'CREATE TABLE IF NOT EXISTS (\\w+)\\.(\\w+) \\(.* PROPERTIES \\( ?"replication_num" ?= ?"(\\d+)".*\\)',
-    ([database = '', table = '', replicas = '']) => ({
-      kind: 'createTable',
-      database,
-      table,
-      replicas: Number(replicas),
+    `CREATE TABLE (?:IF NOT EXISTS )?${TABLE} \\(.+?(?: PROPERTIES ?(\\(.+))?`,
+    ([database, table, list]) => ({
+      ...{ kind: 'createTable', database: plain(database), table: plain(table), properties: propertiesIn(list) },
     }),
-  ],
-  [
-    'CREATE TABLE (\\w+)\\.(\\w+) \\([^"]*',
-    ([database = '', table = '']) => ({ kind: 'createTable', database, table, replicas: 3 }),
   ],
   [
     'INSERT INTO (\\w+)\\.(\\w+) VALUES \\((\\d+)\\)',
@@ -307,10 +257,14 @@ const grammar: readonly (readonly [pattern: string, make: (groups: Groups) => St
   ['(?:SET (?:NAMES|SESSION|@@|[a-z_]+ ?=)|USE ).*', () => ({ kind: 'nothing' })],
 ];
 
-const compiled = grammar.map(([pattern, make, since = '0']) => {
-  const text = pattern.replaceAll(' ?', '\\s*').replaceAll(' ', '\\s+');
-  return [new RegExp(`^\\s*${text}\\s*;?\\s*$`, 'i'), make, since] as const;
-});
+const whole = (pattern: string, flags: string): RegExp =>
+  new RegExp(`^\\s*${pattern.replaceAll(' ?', '\\s*').replaceAll(' ', '\\s+')}\\s*;?\\s*$`, flags);
+
+const compiled = grammar.map(([pattern, make, since = '0']) => [whole(pattern, 'i'), make, since] as const);
+
+const catalog = [...ACCOUNT_RULES, ...GROUP_RULES, ...TABLE_RULES, ...VARIABLE_RULES, ...VIEW_RULES].map(
+  ([pattern, make]) => [whole(pattern, 'is'), make] as const,
+);
 
 /** Parses a statement as this release does. Throws SyntaxProblem with StarRocks' text. */
 export function parseStatement(sql: string, release: string): Statement {
@@ -318,6 +272,10 @@ export function parseStatement(sql: string, release: string): Statement {
   if (volume !== null) return volume;
   const backup = parseBackupStatement(sql, release);
   if (backup !== null) return backup;
+  for (const [pattern, make] of catalog) {
+    const match = pattern.exec(sql);
+    if (match !== null) return make(match.slice(1));
+  }
   for (const [pattern, make, since] of compiled) {
     const match = isAtLeast(release, since) ? pattern.exec(sql) : null;
     if (match !== null) return make(match.slice(1).flatMap(group => (group === undefined ? [] : [unescaped(group)])));
@@ -337,8 +295,6 @@ function noViableStatement(sql: string): string {
   return `Getting syntax error at line 1, column ${at}. Detail message: No viable statement for input '${input}'.`;
 }
 
-const grantsOf = (privileges: string, on: string): readonly string[] =>
-  privileges.split(/\s*,\s*/).map(one => `${one} ON ${on}`);
 const unescaped = (text: string): string => text.replaceAll(/\\(.)/g, '$1');
 /** StarRocks writes functions in lower case; `@@version` is one too. */
 const columns = (text: string): readonly string[] =>

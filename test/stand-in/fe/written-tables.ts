@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto';
 import { type ClusterState, majorityOf, serves } from './cluster-state.ts';
 import type { Table } from './rows.ts';
 import { SqlError } from './sql-error.ts';
@@ -9,8 +10,10 @@ export interface WrittenTable {
   readonly backends: readonly number[];
   /** Its rows have one column. */
   readonly rows: readonly number[];
-  /** Rows that a restore has lost; they count in the version. */
-  readonly lost?: number;
+  /** Without `replication_num`. */
+  readonly properties?: Readonly<Record<string, string>>;
+  /** Of its one partition. */
+  readonly partition_id?: number;
   /** By id of a BE, how many of the newest rows its replica lacks, because it was away when they were written. */
   readonly behind?: Readonly<Record<number, number>>;
 }
@@ -46,8 +49,16 @@ export function alterTables(state: ClusterState, statement: TableStatement): Clu
         databases: { ...state.databases, [database]: renamed(tables, statement.table, statement.other) },
       };
     }
-    case 'createTable':
-      return table === undefined ? having({ backends: placed(state, statement.replicas), rows: [] }) : state;
+    case 'createTable': {
+      if (table !== undefined) return state;
+      const { replication_num: replicas = '3', ...properties } = statement.properties;
+      return having({
+        backends: placed(state, Number(replicas)),
+        rows: [],
+        properties,
+        partition_id: newPartitionId(),
+      });
+    }
     case 'insertRow': {
       const { backends, rows, behind = {} } = existing(table, statement.table);
       needsNode(state);
@@ -56,6 +67,7 @@ export function alterTables(state: ClusterState, statement: TableStatement): Clu
       const away = backends.filter(id => !state.backends.some(be => be.id === id && serves(be)));
       const late = backends.filter(id => away.includes(id) || behind[id] !== undefined);
       return having({
+        ...table,
         backends,
         rows: [...rows, statement.row],
         behind: Object.fromEntries(late.map(id => [id, (behind[id] ?? 0) + 1])),
@@ -70,16 +82,25 @@ export const renamed = <T>(tables: Readonly<Record<string, T>>, one: string, oth
     Object.entries(tables).map(([name, table]) => [name === one ? other : name === other ? one : name, table]),
   );
 
-/** What a restore reads of a table: a lost file leaves no rows, but the version that the snapshot knows. */
-export interface ReadTable {
-  readonly rows: readonly number[];
-  readonly lost: number;
+/** Only the leader makes one, and each is another. */
+const newPartitionId = (): number => 10 * randomInt(100_000, 1_000_000_000);
+
+/** It leaves its colocation group (RestoreJob.java). */
+export function restoredTable(state: ClusterState, replicas: number, { rows, properties }: WrittenTable & { readonly lost?: 0 }): WrittenTable {
+  const { colocate_with: _, ...kept } = properties ?? {};
+  return { backends: placed(state, replicas), rows, properties: kept, partition_id: newPartitionId() };
 }
 
-export const restoredTable = (state: ClusterState, replicas: number, { rows, lost }: ReadTable): WrittenTable => ({
-  ...{ backends: placed(state, replicas), rows },
-  ...(lost > 0 && { lost }),
-});
+/** Throws SqlError if there is no such table. */
+export function withTable(
+  state: ClusterState,
+  { database, table }: { readonly database: string; readonly table: string },
+  change: (table: WrittenTable) => WrittenTable,
+): ClusterState {
+  const tables = state.databases?.[database];
+  const changed = change(existing(tables?.[table], table));
+  return { ...state, databases: { ...state.databases, [database]: { ...tables, [table]: changed } } };
+}
 
 /**
  * Moves replicas away from BEs that are gone or leave, and copies rows to those that lack them.

@@ -1,0 +1,94 @@
+import { asks, type CatalogRule, changes, NAME, plain, TABLE, table } from './catalog-rule.ts';
+import type { ClusterState } from './cluster-state.ts';
+import { onSystem, onTable } from './privileges.ts';
+import { databasesOf, definedTables } from './replicas.ts';
+import type { Table } from './rows.ts';
+import { analyzing, SqlError } from './sql-error.ts';
+
+/** It has no rows: the stand-in runs no query. */
+export interface View {
+  readonly database: string;
+  readonly table: string;
+  readonly type: 'VIEW' | 'MATERIALIZED_VIEW';
+  /** Its statement, behind the name. */
+  readonly text: string;
+}
+
+/** Returns what the snapshot of a whole database holds beside its tables. */
+export const viewsOf = ({ views = [] }: ClusterState, database: string): View[] =>
+  views.filter(view => view.database === database && view.type === 'VIEW');
+
+/** Brings the views of a snapshot into a database. */
+export const withViews = (state: ClusterState, database: string, views: readonly View[]): ClusterState => ({
+  ...state,
+  views: [...(state.views ?? []), ...views.map(view => ({ ...view, database }))],
+});
+
+const isThere = (state: ClusterState, database: string, name: string): boolean =>
+  [...definedTables(state), ...(state.views ?? [])].some(one => one.database === database && one.table === name);
+
+/** The row of SHOW CREATE TABLE, whose columns depend on what it is. */
+function createRow(state: ClusterState, database: string, name: string): Table {
+  const isIt = (one: Pick<View, 'database' | 'table'>): boolean => one.database === database && one.table === name;
+  const view = state.views?.find(isIt);
+  if (view?.type === 'VIEW') {
+    const columns = ['View', 'Create View', 'character_set_client', 'collation_connection'];
+    return { columns, rows: [[name, `CREATE VIEW \`${name}\` ${view.text};`, 'utf8', 'utf8_general_ci']] };
+  }
+  const found = definedTables(state).find(isIt);
+  if (found === undefined) throw analyzing(`Table ${name} is not found`);
+  if (found.type === 'MATERIALIZED_VIEW') {
+    const text = `CREATE MATERIALIZED VIEW \`${name}\` ${view?.text ?? 'REFRESH ASYNC AS SELECT * FROM orders'};`;
+    return { columns: ['Materialized View', 'Create Materialized View'], rows: [[name, text]] };
+  }
+  const properties = { ...state.databases?.[database]?.[name]?.properties, replication_num: found.replicas };
+  const lines = Object.entries(properties).map(([key, value]) => `"${key}" = "${value}"`);
+  const text = `CREATE TABLE \`${name}\` (\n  \`id\` bigint\n) ENGINE=OLAP \nPROPERTIES (\n${lines.toSorted().join(',\n')}\n);`;
+  return { columns: ['Table', 'Create Table'], rows: [[name, text]] };
+}
+
+const none = (columns: string) => () => asks(onSystem(), () => table(columns, []));
+
+export const VIEW_RULES: readonly CatalogRule[] = [
+  [
+    `SHOW CREATE TABLE ${TABLE}`,
+    ([database, name]) =>
+      asks(onTable({ database: plain(database), table: plain(name) }, 'ANY'), state =>
+        createRow(state, plain(database), plain(name)),
+      ),
+  ],
+  [
+    `CREATE (MATERIALIZED )?VIEW (?:(${NAME})\\.)?(${NAME}) (.*? FROM (?:(${NAME})\\.)?(${NAME})[^;]*)`,
+    ([materialized, inside, word, text = '', ofSource, source]) =>
+      changes(onSystem('CREATE VIEW'), (state, by) => {
+        const [database, name] = [plain(inside ?? by.database), plain(word)];
+        if (!databasesOf(state).includes(database)) throw analyzing(`Unknown database '${database}'`);
+        if (isThere(state, database, name)) throw new SqlError(`Table '${name}' already exists`, 1050, '42S01');
+        const from = plain(ofSource ?? by.database);
+        if (!isThere(state, from, plain(source))) throw analyzing(`Unknown table '${from}.${plain(source)}'`);
+        const type = materialized === undefined ? 'VIEW' : 'MATERIALIZED_VIEW';
+        return withViews(state, database, [{ database, table: name, type, text }]);
+      }),
+  ],
+  [
+    'SHOW CATALOGS',
+    () =>
+      asks(onSystem(), () =>
+        table('Catalog Type Comment', [
+          ['default_catalog', 'Internal', "An internal catalog contains this cluster's self-managed tables."],
+        ]),
+      ),
+  ],
+  // The stand-in has none of these.
+  [
+    `SHOW (?:GLOBAL FUNCTIONS|FUNCTIONS FROM ${NAME})`,
+    () => asks(onSystem(), () => ({ columns: ['Function Name'], rows: [] })),
+  ],
+  [`SHOW ROUTINE LOAD FROM ${NAME}`, none('Id Name DbName TableName State Progress')],
+  [`SHOW CREATE ROUTINE LOAD ${TABLE}`, () => asks(onSystem(), () => ({ columns: ['Job', 'Create Job'], rows: [] }))],
+  [
+    'SELECT TASK_NAME, SCHEDULE, `DATABASE`, DEFINITION FROM information_schema\\.tasks',
+    none('TASK_NAME SCHEDULE DATABASE DEFINITION'),
+  ],
+  ['SELECT DATABASE_NAME, PIPE_NAME FROM information_schema\\.pipes', none('DATABASE_NAME PIPE_NAME')],
+];
