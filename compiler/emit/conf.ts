@@ -16,12 +16,15 @@ export const FROM_CLUSTER_YAML = '# From cluster.yaml:';
 /** Without it, `CREATE FUNCTION` fails for Java on JDK 18 to 23. */
 export const SECURITY_MANAGER = ' -Djava.security.manager=allow';
 
+/** The images set no locale, and Java 17 then writes `?` for every character beyond ASCII, also into backups. */
+export const UTF_8 = ' -Dfile.encoding=UTF-8';
+
 /**
  * @param java further JVM options; they follow ours, because the JVM uses the last of two that contradict each other
  * @param release decides about the Java in the image
  */
 const fe = (java: string, release: string): string => `LOG_DIR = \${STARROCKS_HOME}/log
-JAVA_OPTS = "-Dlog4j2.formatMsgNoLookups=true -Xmx\${FE_HEAP_MIB}m -XX:+UseG1GC -Xlog:gc*:\${LOG_DIR}/fe.gc.log:time:filecount=5,filesize=50M -XX:ErrorFile=\${LOG_DIR}/hs_err_pid%p.log${javaOf(release) >= 18 ? SECURITY_MANAGER : ''} -Djava.security.policy=\${STARROCKS_HOME}/conf/udf_security.policy${java}"
+JAVA_OPTS = "-Dlog4j2.formatMsgNoLookups=true${UTF_8} -Xmx\${FE_HEAP_MIB}m -XX:+UseG1GC -Xlog:gc*:\${LOG_DIR}/fe.gc.log:time:filecount=5,filesize=50M -XX:ErrorFile=\${LOG_DIR}/hs_err_pid%p.log${javaOf(release) >= 18 ? SECURITY_MANAGER : ''} -Djava.security.policy=\${STARROCKS_HOME}/conf/udf_security.policy${java}"
 
 run_mode = shared_nothing
 priority_networks = \${HOST_IP}/32

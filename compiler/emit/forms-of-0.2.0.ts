@@ -1,4 +1,4 @@
-import { FROM_CLUSTER_YAML, SECURITY_MANAGER } from './conf.ts';
+import { FROM_CLUSTER_YAML, SECURITY_MANAGER, UTF_8 } from './conf.ts';
 import { sha256 } from './sha256.ts';
 
 /*
@@ -95,7 +95,9 @@ export const linesOf = (text: string): string[] => text.split('\n').filter(line 
 export function inForm(path: string, text: string): string {
   const form = formOf(path, text);
   if (form === null) return text;
-  const [ours = '', own = ''] = text.split(`\n${FROM_CLUSTER_YAML}\n`);
+  // Our option stands before the same one of a user.
+  const old = path === 'conf/fe/fe.conf' ? text.replace(UTF_8, '') : text;
+  const [ours = '', own = ''] = old.split(`\n${FROM_CLUSTER_YAML}\n`);
   const settings = new Map(linesOf(ours).map(line => [/^[^\s=]+/.exec(line)?.[0] ?? line, line]));
   const take = (key: string): string[] => {
     const line = settings.get(key);

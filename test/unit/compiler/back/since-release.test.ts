@@ -48,6 +48,9 @@ const INTENDED: Readonly<Record<string, readonly RegExp[]>> = {
   'Queries spill to a disk of the BE, and not into its container.': [
     /^conf\/be(-1)?\/be\.conf: \+spill_local_storage_dir = /,
   ],
+  'Backups keep names in every language.': [
+    /^conf\/fe\/fe\.conf: (-JAVA_OPTS = "\S+|\+JAVA_OPTS = "\S+ -Dfile\.encoding=UTF-8) -Xmx/,
+  ],
   'Plugins of an FE survive a new container.': [/^docker-compose\.yml: \+ +- \.\/data\/fe\/plugins:/],
   "Statements and profiles do not push the FE's own lines out of its log.": [
     /^conf\/fe\/fe\.conf: \+(sys_log_to_console|sys_log_enable_compress|audit_log_enable_compress|profile_log_roll_size_mb) = /,
