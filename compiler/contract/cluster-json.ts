@@ -142,7 +142,10 @@ export interface Bucket extends Omit<SharedDataValues, 'location'> {
 }
 
 /** Where backups go, how old the last ones may be, and how many stay. */
-export interface Backups extends Bucket, Pick<BackupValues, 'every' | 'prove' | 'keep'> {}
+export interface Backups extends Bucket, Pick<BackupValues, 'every' | 'prove' | 'keep'> {
+  /** Absent for all. */
+  readonly databases?: readonly string[];
+}
 
 /** Logs in to a registry for each pull. */
 export interface RegistryLogin {

@@ -7,8 +7,9 @@ import type { Draft } from './draft.ts';
 
 export function backupOf({ backup }: Draft): Backups | null {
   if (backup === undefined) return null;
-  const { location, ...others } = settle(keys.backup, backup);
-  return { location: location ?? '', ...others };
+  const { location, databases, ...others } = settle(keys.backup, backup);
+  const names = [...new Set(databases.filter(name => name !== null))];
+  return { location: location ?? '', ...others, ...(names.length > 0 && { databases: names }) };
 }
 
 export function checkBackup({ backup }: Draft): Finding[] {

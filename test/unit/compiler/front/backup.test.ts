@@ -26,6 +26,12 @@ it('the place of backups reaches the Action, and no machine', () => {
   expect(changed.filter(path => path.startsWith('hosts/'))).toEqual([]);
 });
 
+it('databases can be chosen', () => {
+  const choosing = (list: string) => file(bucket.replace('{ ', `{ databases: ${list}, `));
+  expect(compiledQuietly(choosing('[sales, 明细, sales]')).clusterJson.backup?.databases).toEqual(['sales', '明细']);
+  expect(diagnose(choosing('[]'))).toHaveLength(1);
+});
+
 describe('a backup that could not be made', () => {
   it.each([
     ['no keys', bucket.replace(/, secrets.*/, ' }'), 'E_BACKUP A backup needs the keys of its bucket'],
