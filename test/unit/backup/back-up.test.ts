@@ -128,7 +128,7 @@ describe('a job that hangs', () => {
     const report = await run();
     expect([report.outcome, report.problems]).toMatchObject([
       'failed',
-      [{ code: 'E_STORAGE', message: 'StarRocks cannot write to the bucket: [13047: Access Denied.].' }],
+      [{ code: 'E_STORAGE', message: 'StarRocks cannot write to the bucket: Access Denied.' }],
     ]);
     expect(fe.statements.filter(sql => /^(BACKUP|CANCEL)/.test(sql))).toHaveLength(2);
     expect(await manifests()).toEqual([]);

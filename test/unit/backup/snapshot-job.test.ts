@@ -52,14 +52,21 @@ describe('the progress of a job', () => {
   const row = (State: string, more = {}) => ({ State, TaskErrMsg: '', Status: '[OK]', ...more });
 
   it('hangs if an upload shows an error and nothing moves, and where StarRocks hides errors', () => {
-    const error = { TaskErrMsg: '[10001: Access Denied.]' };
+    const error = { TaskErrMsg: '[10001: Access Denied.]', UnfinishedTasks: '10001=10002' };
     expect(progressOf(row('UPLOADING', error), false).kind).toBe('running');
-    expect(progressOf(row('UPLOADING', error), true)).toEqual({ kind: 'hangs', why: '[10001: Access Denied.]' });
+    expect(progressOf(row('UPLOADING', error), true)).toEqual({ kind: 'hangs', why: 'Access Denied' });
     expect(progressOf(row('UPLOAD_INFO'), true)).toMatchObject({ kind: 'hangs' });
   });
 
   it('is no worry as long as a large table uploads without an error', () => {
-    expect(progressOf(row('UPLOADING'), true)).toEqual({ kind: 'running', doing: 'uploading' });
+    expect(progressOf(row('UPLOADING'), true)).toEqual({ kind: 'running', doing: 'uploading', error: null });
+  });
+
+  it('is no worry for the error of a task that has succeeded since', () => {
+    const TaskErrMsg = '[13047: Connection refused], [13048: 503 [SlowDown]]';
+    const waitingFor = (UnfinishedTasks: string) => progressOf(row('UPLOADING', { TaskErrMsg, UnfinishedTasks }), true);
+    expect(waitingFor('13056=13047')).toMatchObject({ kind: 'running', error: null });
+    expect(waitingFor('13056=10001, 13048=10001')).toEqual({ kind: 'hangs', why: '503 [SlowDown]' });
   });
 
   it('gives the reason of a failure in the words of StarRocks', () => {

@@ -5,7 +5,7 @@ import type { BackupBucket } from '../starrocks/backup/backup-bucket.ts';
 import { ClusterSql } from '../starrocks/backup/cluster-sql.ts';
 import type { VolumeSettings } from '../starrocks/storage-volume.ts';
 import { ROOT } from '../world/place.ts';
-import type { World } from '../world/world.ts';
+import { unknown, type World } from '../world/world.ts';
 import { backupPlace } from './backup-place.ts';
 
 /** An election takes up to 50 s, and an FE that restarts about as long. */
@@ -33,6 +33,10 @@ export class Connected {
     const logins = new Logins([], { user, port: fe_ports.query_port, timeoutMs });
     this.sql = new ClusterSql({
       ...{ frontends: () => live.frontends(), way: ask => logins.way(ask), password: options.password, ...gap },
+      leader: async () => {
+        const rows = await live.rows({ hosts: this.hosts, cluster: unknown('not asked yet') });
+        return rows.known ? rows.value.leader : null;
+      },
       querySeconds: timeouts.query,
       reconnect: async () => {
         // Locks end with their connections.

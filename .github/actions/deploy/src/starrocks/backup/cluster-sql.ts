@@ -11,6 +11,8 @@ import { passes } from '../texts.ts';
 interface Options {
   /** The FEs whose machines are reached now. */
   readonly frontends: () => readonly Ask[];
+  /** Returns the address of the leader's machine; null if no FE tells. */
+  readonly leader: () => Promise<string | null>;
   readonly way: (ask: Ask) => SqlWay;
   readonly password: string | null;
   /** Limit of each query in StarRocks, in seconds: it goes on with one that nobody waits for any more. */
@@ -28,6 +30,9 @@ interface Options {
 export class ClusterSql {
   readonly #options: Options;
   #sql: Sql | null = null;
+  /** Addresses of the FE of this session, and of the one that led when somebody asked last. */
+  #at: string | null = null;
+  #leader: string | null = null;
 
   constructor(options: Options) {
     this.#options = options;
@@ -50,6 +55,13 @@ export class ClusterSql {
     }
   }
 
+  /** For a statement that every FE answers by itself. Another FE answers only if the leader cannot be reached. */
+  async ofLeader(statement: string): Promise<SqlRow[]> {
+    this.#leader = (await this.#options.leader()) ?? this.#leader;
+    if (this.#leader !== null && this.#leader !== this.#at) this.close();
+    return this.query(statement);
+  }
+
   /** For a statement that must not arrive twice. @throws DeployError, also if only the answer got lost */
   async once(statement: string): Promise<SqlRow[]> {
     try {
@@ -69,10 +81,14 @@ export class ClusterSql {
   async #logIn(): Promise<Sql> {
     const { frontends, way, password, querySeconds } = this.#options;
     let last: unknown = new SqlFailure('no-leader', 'No FE can be reached.');
-    for (const ask of frontends()) {
+    const leads = ({ address }: Ask): number => Number(address === this.#leader);
+    for (const ask of frontends().toSorted((a, b) => leads(b) - leads(a))) {
       try {
         const { sql } = await login({ ...way(ask), password });
         await sql.query(`SET query_timeout = ${querySeconds}`);
+        // Otherwise an FE may answer COUNT(*) from stored numbers, which are wrong for minutes after a restore.
+        await sql.query('SET enable_rewrite_simple_agg_to_meta_scan = false');
+        this.#at = ask.address;
         return sql;
       } catch (error) {
         if (aboutPassword(error)) throw error;

@@ -7,6 +7,9 @@ export interface Database {
   readonly id: string;
 }
 
+/** StarRocks gives up a job after so long. Its own limit of a day is too short for a large database. */
+export const JOB_LIMIT_SECONDS = 3 * 86_400;
+
 /** Snapshots that hold only chosen tables of a database end with this. */
 const PART = '_part';
 
@@ -47,27 +50,29 @@ export function lastJob(
 }
 
 export type Progress =
-  | { readonly kind: 'running'; readonly doing: string }
+  /** `error`: of a task that StarRocks repeats. */
+  | { readonly kind: 'running'; readonly doing: string; readonly error: string | null }
   | { readonly kind: 'finished' }
-  /** StarRocks gave up; another try may succeed. `hangs`: it would go on without success until its limit of a day. */
+  /** StarRocks gave up; another try may succeed. `hangs`: it would go on without success until its limit. */
   | { readonly kind: 'cancelled' | 'hangs'; readonly why: string };
 
 const DOING: Readonly<Record<string, string>> = {
   PENDING: 'waiting for StarRocks to begin',
   SNAPSHOTING: 'taking the snapshot',
+  UPLOAD_SNAPSHOT: 'taking the snapshot',
   UPLOADING: 'uploading',
 };
 
 /**
- * @param job its row of SHOW BACKUP
+ * @param job its row of SHOW BACKUP or SHOW RESTORE
  * @param isStill nothing in the row has changed for so long that something must be wrong if there is a sign of it
  */
 export function progressOf(job: SqlRow, isStill: boolean): Progress {
-  const { State: state = '', TaskErrMsg: error = '', Status: status = '' } = job;
+  const { State: state = '', Status: status = '' } = job;
   if (state === 'FINISHED') return { kind: 'finished' };
   if (state === 'CANCELLED') return { kind: 'cancelled', why: reasonOf(status) };
-  const hasError = error !== '' && error !== 'NULL';
-  if (isStill && hasError) return { kind: 'hangs', why: error.trim().replace(/\.$/, '') };
+  const [error = null] = taskErrors(job);
+  if (isStill && error !== null) return { kind: 'hangs', why: error };
   // In this state StarRocks hides every error, and tries again until the job's time is over.
   if (isStill && state === 'UPLOAD_INFO') {
     return {
@@ -75,11 +80,24 @@ export function progressOf(job: SqlRow, isStill: boolean): Progress {
       why: 'the leader cannot finish it: it has changed, or the keys may not delete in the bucket',
     };
   }
-  return { kind: 'running', doing: DOING[state] ?? 'finishing' };
+  return { kind: 'running', doing: DOING[state] ?? 'finishing', error };
+}
+
+/** Returns the ids of the tasks that a job waits for. Its row has `11371=11312, 11372=11312`. */
+export const unfinishedTasks = ({ UnfinishedTasks: tasks = '' }: SqlRow): string[] => tasks.match(/\d+(?==)/g) ?? [];
+
+/**
+ * Returns the errors of the tasks that a job waits for. Its row has `[11371: text], [11372: text]`, and keeps the error of a
+ * task that has succeeded since.
+ */
+export function taskErrors(job: SqlRow): string[] {
+  const unfinished = new Set(unfinishedTasks(job));
+  const errors = (job['TaskErrMsg'] ?? '').matchAll(/\[(\d+): (.*?)\.?\s*\](?=, \[\d+: |$)/gs);
+  return [...errors].flatMap(([, task = '', text = '']) => (unfinished.has(task) ? [text] : []));
 }
 
 /** `[NOT_FOUND, msg: table orders does not exist]` */
-const reasonOf = (status: string): string => /msg: (.*?)\.?\]$/s.exec(status)?.[1] ?? status;
+const reasonOf = (status: string): string => /msg: (.+?)\.?\]$/s.exec(status)?.[1] ?? status;
 
 /**
  * Returns those of the tables that a job copies. Its row has `[sales.orders AS orders], [sales.items AS items]`.
