@@ -11,6 +11,7 @@ import { isBucket, type Repository, repositoryOf, snapshotFolder } from './repos
 import type { Table } from './rows.ts';
 import { infoFiles, type Snapshot, type SnapshotTable, tabletFiles } from './snapshot-files.ts';
 import { analyzing, SqlError } from './sql-error.ts';
+import { type View, viewsOf } from './views.ts';
 import type { WrittenTable } from './written-tables.ts';
 
 /** The leader moves a job by one of them in each round. */
@@ -18,9 +19,15 @@ const STATES = [
   ...['PENDING', 'SNAPSHOTING', 'UPLOAD_SNAPSHOT', 'UPLOADING', 'SAVE_META', 'UPLOAD_INFO', 'FINISHED'],
 ] as const;
 
-/** A table at the moment of a snapshot. `__meta` has a list of them. */
+/** A table at the moment of a snapshot. */
 export interface KeptTable extends Omit<SnapshotTable, 'data'> {
   readonly table: WrittenTable;
+}
+
+/** The content of `__meta`. */
+export interface Meta {
+  readonly tables: readonly KeptTable[];
+  readonly views: readonly View[];
 }
 
 /** A backup of one database (BackupJob.java). */
@@ -30,6 +37,7 @@ export interface Backup {
   readonly database: string;
   readonly repository: string;
   readonly tables: readonly string[];
+  readonly views: readonly View[];
   /** Empty before the snapshot is taken, and after the end. */
   readonly kept: readonly KeptTable[];
   readonly state: (typeof STATES)[number] | 'CANCELLED';
@@ -88,6 +96,7 @@ export function alterBackups(
   const backup: Backup = {
     ...{ id: state.next_id, name, database, repository, tables, state: 'PENDING', created: now(), finished: null },
     ...{ status: '[OK]', task_error: '', info_on: null, counts_at: null, kept: [], timeout },
+    views: statement.tables === null ? viewsOf(state, database) : [],
   };
   return { ...state, next_id: state.next_id + 1, backups: [...backups, backup] };
 }
@@ -115,8 +124,8 @@ export async function upload(fe: FrontendProcess, state: ClusterState, leader: s
   return done;
 }
 
-const snapshotOf = ({ config }: FrontendProcess, { name, database, created, kept }: Backup): Snapshot => ({
-  ...{ name, database, timestamp: stampOf(created), meta: JSON.stringify(kept) },
+const snapshotOf = ({ config }: FrontendProcess, { name, database, created, kept, views }: Backup): Snapshot => ({
+  ...{ name, database, timestamp: stampOf(created), meta: JSON.stringify({ tables: kept, views } satisfies Meta) },
   tables: kept.map(({ table: { rows }, ...one }) => ({ ...one, data: rows.length > 0 ? JSON.stringify(rows) : null })),
   encoding: /-Dfile\.encoding=UTF-8/.test(config.javaOptions) ? 'UTF-8' : 'ASCII',
 });

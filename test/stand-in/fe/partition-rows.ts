@@ -15,10 +15,12 @@ interface Place {
 const rowsOf = ({ databases }: ClusterState, { database, table }: Place): readonly unknown[] =>
   databases?.[database]?.[table]?.rows ?? [];
 
-/** A table has one partition, and each load makes a new version. Its id does not depend on other tables. */
+/** A table has one partition, and each load makes a new version. The tables that a stand-in begins with have an id by their name. */
 export const partitionOf = (state: ClusterState, of: Place): SnapshotTable['partition'] => ({
   name: of.table,
-  id: 100_000 + 10 * createHash('md5').update(`${of.database}.${of.table}`).digest().readUIntBE(0, 3),
+  id:
+    state.databases?.[of.database]?.[of.table]?.partition_id ??
+    100_000 + 10 * createHash('md5').update(`${of.database}.${of.table}`).digest().readUIntBE(0, 3),
   version: rowsOf(state, of).length + 1,
 });
 

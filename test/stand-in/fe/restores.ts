@@ -1,7 +1,7 @@
 import { now, timeIn } from '../process/clock.ts';
 import { scaled } from '../process/pace.ts';
 import type { BackupStatement } from './backup-statement.ts';
-import { isRunning, type KeptTable, taskColumns } from './backups.ts';
+import { isRunning, type KeptTable, type Meta, taskColumns } from './backups.ts';
 import { askBucket, listObjects } from './bucket-access.ts';
 import type { ClusterState } from './cluster-state.ts';
 import type { FrontendProcess } from './frontend-process.ts';
@@ -9,7 +9,8 @@ import { isBucket, repositoryOf, snapshotFolder } from './repositories.ts';
 import type { Table } from './rows.ts';
 import { ROWSET, tabletFolder } from './snapshot-files.ts';
 import { SqlError } from './sql-error.ts';
-import { restoredTable, type WrittenTable } from './written-tables.ts';
+import { withViews } from './views.ts';
+import { restoredTable } from './written-tables.ts';
 
 type Statement = BackupStatement & { readonly kind: 'restore' };
 
@@ -45,6 +46,7 @@ interface Found {
   /** Below that. */
   readonly files: readonly string[];
   readonly tables: readonly (KeptTable & { readonly to: string })[];
+  readonly views: Meta['views'];
 }
 
 /** Throws SqlError if the bucket has no such snapshot, or that has no such tables. */
@@ -63,16 +65,16 @@ async function find(fe: FrontendProcess, state: ClusterState, job: Statement | R
     );
   };
   const named = Object.keys((await read(`__info_${job.timestamp}`)).backup_objects);
-  const kept: readonly KeptTable[] = await read('__meta');
+  const meta: Meta = await read('__meta');
   const tables = (job.tables ?? named.map(name => ({ from: name, to: name }))).map(({ from, to }) => {
     if (!named.includes(from)) throw new SqlError(`Table ${from} does not exist in snapshot ${job.name}`);
-    const table = kept.find(({ name }) => name === from);
+    const table = meta.tables.find(({ name }) => name === from);
     if (table !== undefined) return { ...table, to };
     throw new SqlError(
       'Cannot invoke "com.starrocks.catalog.Table.isSupportBackupRestore()" because "remoteTbl" is null',
     );
   });
-  return { address, files, tables };
+  return { address, files, tables, views: job.tables === null ? meta.views : [] };
 }
 
 /** Throws SqlError if the bucket has no such snapshot, or that has no such tables. */
@@ -113,8 +115,8 @@ const cancelled = (restore: Restore, why: string): Restore => ({
   status: `[COMMON_ERROR, msg: ${why}]`,
 });
 
-/** Each table by its new name, or the error of the task. */
-type Download = Readonly<Record<string, WrittenTable>> | string;
+/** What a task has read, or its error. */
+type Download = Found | string;
 export type Downloads = ReadonlyMap<number, Download>;
 
 /** Does the task of every restore whose time has come. */
@@ -125,7 +127,7 @@ export async function download(fe: FrontendProcess, state: ClusterState): Promis
     try {
       const found = await find(fe, state, restore);
       const [error] = found.tables.flatMap(table => lostFile(found, table, restore) ?? []);
-      done.set(restore.id, error ?? Object.fromEntries(found.tables.map(({ to, table }) => [to, table])));
+      done.set(restore.id, error ?? found);
     } catch (error) {
       done.set(restore.id, error instanceof Error ? error.message : String(error));
     }
@@ -147,7 +149,7 @@ function lostFile({ address, files }: Found, kept: KeptTable, { id, state }: Res
 
 /** Runs one round of the leader's work on restores. At the end, a job writes over the tables that are there. */
 export function runRestores(state: ClusterState, downloads: Downloads): ClusterState {
-  let { databases = {} } = state;
+  let changed = state;
   const restores = (state.restores ?? []).map((restore): Restore => {
     if (!isRunning(restore)) return restore;
     const read = downloads.get(restore.id);
@@ -159,20 +161,18 @@ export function runRestores(state: ClusterState, downloads: Downloads): ClusterS
     if (typeof read !== 'object') return { ...restore, task_error: read ?? restore.task_error };
     if (restore.state === 'DOWNLOADING') return moved;
     try {
-      const tables = Object.entries(read).map(([name, kept]) => [
-        name,
-        restoredTable(state, restore.replicas, { ...kept, lost: 0 }),
-      ]);
-      databases = {
-        ...databases,
-        [restore.database]: { ...databases[restore.database], ...Object.fromEntries(tables) },
-      };
-      return { ...moved, finished: now(), made: Object.keys(read) };
+      const { database, replicas } = restore;
+      const tables = Object.fromEntries(
+        read.tables.map(({ to, table }) => [to, restoredTable(state, replicas, table)]),
+      );
+      const databases = { ...changed.databases, [database]: { ...changed.databases?.[database], ...tables } };
+      changed = withViews({ ...changed, databases }, database, read.views);
+      return { ...moved, finished: now(), made: Object.keys(tables) };
     } catch (error) {
       return cancelled(restore, error instanceof Error ? error.message : String(error));
     }
   });
-  return state.restores === undefined ? state : { ...state, databases, restores };
+  return state.restores === undefined ? state : { ...changed, restores };
 }
 
 interface Viewer {
@@ -182,8 +182,11 @@ interface Viewer {
 }
 
 /** Rows of SHOW RESTORE: the last of each database. */
-export function restoreRows({ restores = [] }: ClusterState, by: Viewer | string, database: string | null): Table {
-  const { zone, isLeader } = typeof by === 'string' ? { zone: by, isLeader: true } : by;
+export function restoreRows(
+  { restores = [] }: ClusterState,
+  { zone, isLeader }: Viewer,
+  database: string | null,
+): Table {
   const all = restores.filter(one => database === null || one.database === database);
   const last = [...new Map(all.map(one => [one.database, one])).values()];
   const time = (ms: number | null): string => (ms === null ? 'NULL' : timeIn(zone, ms));
