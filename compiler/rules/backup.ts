@@ -14,8 +14,20 @@ export function backupOf({ backup }: Draft): Backups | null {
 
 export function checkBackup({ backup }: Draft): Finding[] {
   if (backup?.location === undefined) return [];
-  const { at } = backup.location;
+  const { at, value } = backup.location;
   const refuse = (message: string, hint: string): Finding[] => [{ code: 'E_BACKUP', at, message, hint }];
+  if (!value.startsWith('s3://'))
+    return refuse(
+      'Backups go only into an S3 bucket, and not into a folder or another storage.',
+      'Write `location: s3://BUCKET/FOLDER`. Without a cloud, run an S3 server on another machine, and name it in `aws.s3.endpoint` under `properties`.',
+    );
+  // StarRocks takes these for a pattern, a query or a scheme. With most of them it backs up, and then finds nothing.
+  const [sign] = /[?[{:]/.exec(value.replace(/^s3:\/\/[^/]*/, '')) ?? [];
+  if (sign !== undefined)
+    return refuse(
+      `StarRocks cannot restore from a folder with \`${sign}\` in its name.`,
+      'Choose a name without `?`, `[`, `{` and `:`.',
+    );
   // This program takes the keys from the run, so those in `properties` do not count.
   const secrets = { ...backup, properties: [] };
   return [

@@ -37,7 +37,11 @@ interface FeLines {
 }
 
 /** Returns undefined for a line that `shared_data` says by itself, such as the type of the storage. */
-export function storageLine(line: Line, { fe_secrets }: FeLines): StorageLine | undefined {
+export function storageLine(line: Line, { fe_conf, fe_secrets }: FeLines): StorageLine | undefined {
+  // StarRocks has no line for the bucket alone, but people write one.
+  const [bucket, path] = ['aws_s3_bucket', 'aws_s3_path'].map(key => fe_conf.find(({ name }) => name === key));
+  if (bucket !== undefined && (line === bucket || line === path))
+    return line === (path ?? bucket) ? { under: 'location', value: inBucket(bucket, path) } : undefined;
   const value = valueText(line.value);
   const scheme = schemes.get(line.name);
   const name = propertyOf(line.name);
@@ -47,6 +51,17 @@ export function storageLine(line: Line, { fe_secrets }: FeLines): StorageLine | 
     return scheme === undefined ? { under: 'secrets', name, value: variableFor(name) } : undefined;
   if (scheme === undefined) return { under: 'properties', name, value };
   return { under: 'location', value: value.includes('://') ? value : `${scheme}://${value}` };
+}
+
+function inBucket(bucket: Line, path: Line | undefined): string {
+  const parts = (line: Line | undefined) =>
+    line === undefined
+      ? []
+      : valueText(line.value)
+          .replace(/^s3:\/\//, '')
+          .split('/');
+  const [[name = ''], folders] = [parts(bucket), parts(path).filter(part => part !== '')];
+  return `s3://${(folders[0] === name ? folders : [name, ...folders]).join('/')}`;
 }
 
 export const storageLines = ({ fe_conf, fe_secrets }: FeLines): Lines =>

@@ -37,7 +37,9 @@ describe('a backup that could not be made', () => {
     ['no keys', bucket.replace(/, secrets.*/, ' }'), 'E_BACKUP A backup needs the keys of its bucket'],
     ['one key', bucket.replace('aws.s3.access_key: ID, ', ''), 'E_BACKUP A backup needs the keys of its bucket'],
     ['no place', bucket.replace('aws.s3.region: eu-central-1', ''), 'E_BACKUP The bucket has neither a region'],
-    ['another protocol', bucket.replace('s3:', 'hdfs:'), 'E_FORMAT The location of backups begins with s3://.'],
+    ['another protocol', bucket.replace('s3:', 'hdfs:'), 'Backups go only into an S3 bucket'],
+    ['a folder', '{ location: /mnt/nfs/backups }', 'Backups go only into an S3 bucket'],
+    ['a sign that StarRocks takes for a pattern', bucket.replace('/a"', '/a[1]"'), 'from a folder with `[`'],
     ['no location', '{}', 'E_MISSING_KEY'],
     [
       'a misspelt property',

@@ -20,6 +20,14 @@ describe('object storage in fe.conf', () => {
       'aws_s3_path: lake/a, aws_s3_endpoint: "http://minio:9000", aws_s3_access_key: hunter2, aws_s3_secret_key: hunter2',
       '{ location: s3://lake/a, properties: { aws.s3.endpoint: http://minio:9000 }, secrets: { aws.s3.access_key: AWS_S3_ACCESS_KEY, aws.s3.secret_key: AWS_S3_SECRET_KEY } }',
     ],
+    ...[
+      [', aws_s3_path: a/b', '/a/b'],
+      [', aws_s3_path: lake/a', '/a'],
+      ['', ''],
+    ].map(([path, folder]): [string, string] => [
+      `aws_s3_bucket: lake${path}, aws_s3_region: eu, aws_s3_use_instance_profile: true`,
+      `{ location: s3://lake${folder}, properties: { aws.s3.region: eu, aws.s3.use_instance_profile: true } }`,
+    ]),
     ['cloud_native_storage_type: HDFS, cloud_native_hdfs_url: "hdfs://nn:9000/a"', '{ location: hdfs://nn:9000/a }'],
   ])('gets the `shared_data` that compiles: %s', (lines, shared) => {
     const [first, ...others] = said(`fe_conf: { run_mode: shared_data, ${lines} }`);
