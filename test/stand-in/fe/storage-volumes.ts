@@ -51,8 +51,9 @@ export function alterVolumes(state: ClusterState, statement: VolumeStatement): C
     case 'snapshotsOn':
       if (state.run_mode === 'shared_nothing')
         throw analyzing('Automated snapshot is only available in shared data mode');
+      if (state.cluster_snapshot !== undefined) throw analyzing('Automated snapshot has been turn on');
       // StarRocks takes minutes for the first one.
-      return { ...state, cluster_snapshot: state.cluster_snapshot ?? { volume: found.name, made: now() } };
+      return { ...state, cluster_snapshot: { volume: found.name, made: now() } };
     case 'defaultVolume':
       if (!found.enabled) throw new SqlError(`Storage volume '${found.name}' is disabled`);
       return { ...state, default_volume: found.name };

@@ -14,6 +14,8 @@ const options = () => {
   return { ...given, desired: { ...given.desired, cluster: { ...given.desired.cluster, shared_data } } };
 };
 const means = (of: ReturnType<typeof options>) => ({ pace: quick, connected: new Connected(of, gap) });
+/** ClusterSnapshotAnalyzer.java */
+const ALREADY_ON = 'Getting analyzing error. Detail message: Automated snapshot has been turn on.';
 const snapshot = (made: string) => ({
   found: `automated_cluster_snapshot_${Date.parse(made)}`,
   place: 's3://starrocks/test/meta/image/one',
@@ -25,7 +27,8 @@ it('a cluster on object storage keeps snapshots of itself, and the bucket knows 
   expect([begun.outcome, begun.problems]).toEqual(['changed', []]);
   expect(begun.dangers).toContain('StarRocks makes the first snapshot within half an hour. Run this again then.');
   expect(fe.statements).toContain('ADMIN SET AUTOMATED CLUSTER SNAPSHOT ON STORAGE VOLUME `backup_volume`');
-  for (const day of ['2026-12-23', '2026-12-24']) {
+  starrocks.refuse = sql => (sql.startsWith('ADMIN SET AUTOMATED') ? ALREADY_ON : undefined);
+  for (const day of ['2026-12-23', '2026-12-24', '2026-12-24']) {
     starrocks.snapshots = [snapshot(`${day}T01:00:00Z`)];
     const next = options();
     const report = await runBackup(next, means(next));

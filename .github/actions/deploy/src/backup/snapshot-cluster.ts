@@ -1,6 +1,7 @@
 import { newestSnapshot, switchSnapshotsOn } from '../starrocks/backup/cluster-snapshot.ts';
-import { type Backup, backupName, OBJECTS } from '../starrocks/backup/manifest.ts';
+import { type Backup, backupName } from '../starrocks/backup/manifest.ts';
 import { type BucketRun, timeText } from './bucket-run.ts';
+import { concludeBackup } from './new-backup.ts';
 import { tellPrometheus } from './tell-prometheus.ts';
 
 /**
@@ -12,7 +13,7 @@ export async function snapshotCluster(run: BucketRun): Promise<void> {
   const { bucket, sql, settings } = connected;
   run.plan([{ title: 'keep snapshots of the cluster', reason: 'its data is on object storage' }]);
   run.headline = `StarRocks would keep a snapshot of the cluster in ${settings.location}`;
-  const before = await bucket.backups();
+  const before = await run.backups();
   if (options.dryRun) return;
   await run.tryBucket();
   await run.each([settings], 'E_BACKUP', async () => {
@@ -23,11 +24,8 @@ export async function snapshotCluster(run: BucketRun): Promise<void> {
       return 'switched on, without a snapshot yet';
     }
     const name = backupName(newest.made);
-    const manifest = {
-      ...{ format: 1, name, cluster: options.desired.cluster.cluster, release: run.release, repository: '' },
-      ...{ databases: {}, missing: [], cluster_snapshot: newest.path },
-    };
-    await run.writeJson(`${name}/${OBJECTS.manifest}`, manifest);
+    if (before.every(one => one.name !== name))
+      await concludeBackup(run, { name, repository: '', missing: [], cluster_snapshot: newest.path }, new Map());
     await forget(run, before, name);
     return `as of ${timeText(newest.made.toISOString())}`;
   });
@@ -39,8 +37,9 @@ export async function snapshotCluster(run: BucketRun): Promise<void> {
 
 /** StarRocks keeps only the newest snapshot. */
 async function forget({ connected: { bucket } }: BucketRun, before: readonly Backup[], newest: string): Promise<void> {
-  for (const { name, cluster_snapshot: path } of before)
-    if (path !== undefined && name !== newest) await bucket.remove(`${name}/${OBJECTS.manifest}`);
+  for (const one of before)
+    if (one.cluster_snapshot !== undefined && one.name !== newest && one.foreign !== true) await bucket.retire(one);
+  await bucket.deleteRetired();
 }
 
 const LIMITS =

@@ -21,6 +21,8 @@ export async function switchSnapshotsOn(sql: ClusterSql, settings: VolumeSetting
     await sql.query(`ALTER STORAGE VOLUME ${VOLUME} SET (${properties})`);
     await sql.query(`ADMIN SET AUTOMATED CLUSTER SNAPSHOT ON STORAGE VOLUME ${VOLUME}`);
   } catch (error) {
+    // ClusterSnapshotAnalyzer.java. To switch them off first would delete the snapshot.
+    if (error instanceof SqlFailure && /snapshot has been turn(ed)? on/i.test(error.message)) return;
     throw error instanceof SqlFailure ? error.without(Object.values(settings.secrets ?? {})) : error;
   }
 }
