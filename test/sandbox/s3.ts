@@ -1,8 +1,11 @@
-import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import S3rver from '@20minutes/s3rver';
 import accounts from '@20minutes/s3rver/lib/models/account.js';
+
+type Headers = Readonly<Record<string, string | undefined>>;
 
 export interface S3Keys {
   readonly access_key: string;
@@ -15,10 +18,16 @@ export interface S3Server {
   readonly endpoint: string;
   readonly bucket: string;
   readonly keys: S3Keys;
+  /** These may only list and read. */
+  readonly reader: S3Keys;
+  /** Answers a request with a status in place of the server; undefined lets it through. */
+  fault: (method: string, url: string, headers: Headers) => number | undefined;
   /** Names of the files that hold the bucket's objects. */
   objects(): readonly string[];
-  /** Deletes the objects whose names match, as a lifecycle rule does. */
-  lose(name: RegExp): void;
+  /** Deletes the objects whose names match, as a lifecycle rule does. @returns what brings them back */
+  lose(name: RegExp): () => void;
+  /** Writes other bytes of the same length into the objects whose names match. */
+  overwrite(name: RegExp): void;
   /** Stops the server and forgets its objects. */
   stop(): Promise<void>;
 }
@@ -43,26 +52,50 @@ export async function startS3({
   const account = accounts.DUMMY_ACCOUNT;
   account.revokeAccessKey('S3RVER');
   account.createKeyPair(keys.access_key, keys.secret_key);
+  const reader = { access_key: `${keys.access_key}-reader`, secret_key: `${keys.secret_key}-to-read` };
+  account.createKeyPair(reader.access_key, reader.secret_key);
   const server = new S3rver({ address, port, directory, silent: true, configureBuckets: [{ name: bucket }] });
   // By itself it lets in who shows no key. Amazon only says whether the bucket exists.
   server.middleware.unshift(async (context, next) => {
-    if (context.headers['authorization'] !== undefined) return next();
-    context.status = existsSync(join(directory, context.path.split('/')[1] ?? '')) ? 403 : 404;
+    const { method, url, path, headers } = context;
+    const { authorization } = headers;
+    const isForbidden = authorization?.includes(`=${reader.access_key}/`) === true && !/^(GET|HEAD)$/.test(method);
+    const status = s3.fault(method, url, headers) ?? (isForbidden ? 403 : undefined);
+    if (authorization !== undefined && status === undefined) return next();
+    context.status = status ?? (existsSync(join(directory, path.split('/')[1] ?? '')) ? 403 : 404);
   });
   const { port: opened } = await server.run();
-  return {
+  const objects = () => readdirSync(join(directory, bucket), { recursive: true }).map(String);
+  const filesOf = (name: RegExp) =>
+    objects()
+      .flatMap(file => (name.test(file) ? join(directory, bucket, file) : []))
+      .filter(file => statSync(file).isFile());
+  const s3: S3Server = {
     endpoint: `http://${address}:${opened}`,
     bucket,
     keys,
-    objects: () => readdirSync(join(directory, bucket), { recursive: true }).map(String),
+    reader,
+    fault: () => undefined,
+    objects,
     lose: name => {
-      for (const file of readdirSync(join(directory, bucket), { recursive: true }).map(String))
-        if (name.test(file)) rmSync(join(directory, bucket, file), { recursive: true, force: true });
+      const lost = filesOf(name).map(file => [file, readFileSync(file)] as const);
+      for (const [file] of lost) rmSync(file);
+      return () => {
+        for (const [file, content] of lost) writeFileSync(file, content);
+      };
+    },
+    overwrite: name => {
+      for (const file of filesOf(name).filter(one => one.endsWith('._S3rver_object'))) {
+        const content = Buffer.alloc(statSync(file).size, '?');
+        writeFileSync(file, content);
+        writeFileSync(`${file}.md5`, createHash('md5').update(content).digest('hex'));
+      }
     },
     stop: async () => {
       await server.close();
-      account.revokeAccessKey(keys.access_key);
+      for (const { access_key } of [keys, reader]) account.revokeAccessKey(access_key);
       rmSync(directory, { recursive: true, force: true });
     },
   };
+  return s3;
 }

@@ -2,6 +2,8 @@
 declare module '@20minutes/s3rver' {
   interface Context {
     readonly headers: Readonly<Record<string, string | undefined>>;
+    readonly method: string;
+    readonly url: string;
     /** `/bucket/key` */
     readonly path: string;
     status: number;
