@@ -1,8 +1,10 @@
 /**
  * `npm run bench [-- NAME …]`: the project's figures, as ratios and counts of one run. Nothing here is asserted.
  */
+import { aroundBackup } from './around-backup.ts';
 import { bootstrapLab } from './bootstrap-lab.ts';
 import { bootstrapSandbox } from './bootstrap-sandbox.ts';
+import { checkBackup } from './check-backup.ts';
 import { compileMany } from './compile-many.ts';
 import { deployFiles } from './deploy-files.ts';
 import { killedRuns } from './killed-runs.ts';
@@ -21,6 +23,8 @@ const benches: Readonly<Record<string, () => Promise<string[]>>> = {
   rollouts,
   settings: liveSettings,
   kills: killedRuns,
+  'backup-check': checkBackup,
+  backup: aroundBackup,
   'bootstrap-lab': bootstrapLab,
   'bootstrap-sandbox': bootstrapSandbox,
 };
