@@ -15,6 +15,7 @@ export function backupRules(
 ): readonly AlertRule[] {
   const last = series(BACKUP_TIMES.last, { cluster });
   const proven = series(BACKUP_TIMES.proven, { cluster });
+  const flawed = series(BACKUP_TIMES.flawed, { cluster });
   const unproven: AlertRule = {
     name: 'StarRocksBackupUnproven',
     severity: 'warning',
@@ -32,11 +33,19 @@ export function backupRules(
       summary: `The last backup of {{ $labels.cluster }} is {{ $value | humanizeDuration }} old, and cluster.yaml wants one every ${every}.`,
       next: 'Look at the last run of the workflow `backup`, or run `npm run backup`: it says why there is none.',
     },
+    {
+      name: 'StarRocksBackupIncomplete',
+      severity: 'warning',
+      expr: flawed,
+      for: '5m',
+      summary: 'The newest backup of {{ $labels.cluster }} lacks tables or is damaged, so it does not count.',
+      next: 'Run `npm run backup -- --list`: it says what is wrong. Fix that, and run `npm run backup`.',
+    },
     ...(areProven ? [unproven] : []),
     {
       name: 'StarRocksBackupUnreported',
       severity: 'warning',
-      expr: `absent(${last})`,
+      expr: `absent(${last}) unless on (cluster) ${flawed}`,
       for: '1h',
       summary: 'Nobody has told Prometheus of a backup of {{ $labels.cluster }}.',
       next: 'Run `npm run backup`: it reports itself to the Prometheus that `monitoring` in cluster.yaml starts. For another one, save the output of `npm run backup -- --list --rules` as backups.yml beside alerts.yml after each backup.',

@@ -16,7 +16,7 @@ const look = async (mode: Verb, more: object = {}) => {
 
 it('a cluster without a backup differs from its cluster.yaml', async () => {
   const { advice, report } = await look('drift');
-  expect(advice).toEqual(['There is no backup of this cluster.']);
+  expect(advice).toEqual(['There is no whole backup of this cluster.']);
   expect(report).toMatchObject({ outcome: 'differs', findings: [{ kind: 'no-new-backup', found: 'none' }] });
 });
 

@@ -13,7 +13,7 @@ const late = (...all: BackupSeen[]) =>
 
 test('the age of the last backup, and of the last proven one', () => {
   expect([ageOfBackups([], now), ageOfBackups([backup(5)], now)]).toEqual([
-    'There is no backup of this cluster.',
+    'There is no whole backup of this cluster.',
     'The last backup is 5 h old, and none has proven itself.',
   ]);
   const text = ageOfBackups([backup(5), backup(72, true), backup(96, true)], now);

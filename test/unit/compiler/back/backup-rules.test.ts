@@ -69,6 +69,11 @@ describe.skipIf(!there)('promtool', () => {
     fires(null, HOUR + 2, 'StarRocksBackupUnreported');
   });
 
+  it('fires while the newest backup does not count, also if it is the only one', () => {
+    fires({ last: begin, proven: begin, flawed: begin }, 10, 'StarRocksBackupIncomplete');
+    fires({ flawed: begin }, HOUR + 2, 'StarRocksBackupIncomplete');
+  });
+
   it('fires if no backup has proven itself, or none for a long time', () => {
     fires({ last: begin, proven: null }, HOUR + 2, 'StarRocksBackupUnproven');
     fires({ last: at(70), proven: begin }, 72 * HOUR, null);

@@ -37,12 +37,12 @@ const onlyByStarRocks = ({ cluster_snapshot: path }: Backup): DeployError =>
  * @throws DeployError E_RESTORE if it is not there, or if it is not clear whose backup is meant
  */
 export async function chooseBackup(run: BucketRun, from: string, among?: (one: Backup) => boolean): Promise<Backup> {
-  const { source, databases } = run.options;
+  const { source, desired, databases } = run.options;
   const all = await run.backups();
   const whole = all.find(({ cluster_snapshot: path }) => path !== undefined);
   if (whole !== undefined) throw onlyByStarRocks(whole);
   const name = source?.name ?? from;
-  const wanted = databases;
+  const wanted = databases ?? (source === undefined ? desired.cluster.backup?.databases : undefined);
   // After the loss of a cluster, a schedule may have backed up the new and empty one.
   const withData = all.filter(one => Object.keys(one.databases).length > 0);
   const fitting = among === undefined ? withData.filter(one => covers(one.chosen, wanted)) : all.filter(among);

@@ -1,14 +1,18 @@
 import type { Env } from '../github/client.ts';
 import { prepareWithoutSql, type RunInput } from '../run/start.ts';
 import type { Backup } from '../starrocks/backup/manifest.ts';
+import { identityOf, withOwners } from '../starrocks/backup/whose-backup.ts';
 import { Connected } from './connected.ts';
 
 /** Returns the backups in the bucket, the newest first. Needs one machine, and no StarRocks on it. */
 export async function listBackups(input: RunInput, env: Env): Promise<Backup[]> {
-  const connected = new Connected(await prepareWithoutSql(input, env));
+  const options = await prepareWithoutSql(input, env);
+  const connected = new Connected(options);
   try {
     await connected.connect();
-    return await connected.bucket.backups();
+    const all = await connected.bucket.backups();
+    // A person who names another cluster knows whose they are.
+    return options.source === undefined ? withOwners(all, identityOf(null, connected.hosts)) : all;
   } finally {
     await connected.machines.close();
   }

@@ -1,20 +1,25 @@
 import { plural, someNames } from '#compiler/diagnostics/counted.ts';
+import { wrapped } from '../report/wrapped.ts';
 import { visible } from '../safe-text/visible.ts';
 import { type Backup, begunIn } from '../starrocks/backup/manifest.ts';
 import { timeText } from './bucket-run.ts';
 
-/** Returns a line for each backup: when it was begun, its name, and what it holds and lacks. */
+/** Returns a line for each backup: when it was begun, its name and what it holds; below it, why it does not count. */
 export function listText(backups: readonly Backup[]): string {
   if (backups.length === 0) return 'The bucket has no backup of this cluster. `npm run backup` makes one.';
-  return backups.map(line).join('\n');
+  return backups.flatMap(one => [line(one), ...remarks(one).flatMap(text => wrapped(visible(text), 2))]).join('\n');
 }
 
 /** Databases that are named with their tables. */
 const NAMED = 8;
 
-/** Returns the backups, what one of them holds, and how to bring it back. @param from its name; the newest by default */
-export function contentText(backups: readonly Backup[], from?: string): string {
-  const chosen = from === undefined ? backups[0] : backups.find(({ name }) => name === from);
+/**
+ * Returns the backups, what one of them holds, and how to bring it back.
+ * @param from as the person has written it; '' for the newest
+ */
+export function contentText(backups: readonly Backup[], from: string): string {
+  const newest = backups.find(one => one.foreign !== true) ?? backups[0];
+  const chosen = backups.find(({ name }) => from.includes(name)) ?? (/^$|\//.test(from) ? newest : undefined);
   if (chosen === undefined) return listText(backups);
   const databases = Object.entries(chosen.databases);
   const [database = 'sales', { tables = [] } = {}] = databases[0] ?? [];
@@ -28,13 +33,21 @@ export function contentText(backups: readonly Backup[], from?: string): string {
     visible(`To bring a table back:  npm run restore -- ${database}.${tables[0] ?? 'orders'}`),
     visible(`A database:             npm run restore -- ${database}`),
     'Everything, on an empty cluster:  npm run restore -- all',
+    ...(from === '' ? [] : [visible(`Each with:  --from ${from}`)]),
   ].join('\n');
 }
 
-function line({ name, databases, missing, proven, cluster_snapshot: path }: Backup): string {
-  if (path !== undefined) return visible(`${timeText(begunIn({ name }).toISOString())}  the whole cluster, in ${path}`);
+function line({ name, databases, proven, damaged, cluster_snapshot: path }: Backup): string {
+  const time = timeText(begunIn({ name }).toISOString());
+  if (path !== undefined) return visible(`${time}  the whole cluster, in ${path}`);
   const tables = Object.values(databases).flatMap(one => one.tables);
   const holds = `${plural(Object.keys(databases).length, 'database')}, ${plural(tables.length, 'table')}`;
-  const lacks = missing.length === 0 ? '' : `, WITHOUT ${missing.map(({ what }) => what).join(', ')}`;
-  return visible(`${timeText(begunIn({ name }).toISOString())}  ${name}  ${holds}${proven ? ', proven' : ''}${lacks}`);
+  return visible(`${time}  ${name}  ${holds}${proven && damaged === undefined ? ', proven' : ''}`);
 }
+
+const remarks = ({ damaged, missing, chosen, foreign, cluster_id: id }: Backup): string[] => [
+  ...(damaged === undefined ? [] : [`DAMAGED: ${damaged.why}`]),
+  ...(missing.length === 0 ? [] : [`WITHOUT ${missing.map(({ what }) => what).join(', ')}`]),
+  ...(chosen === undefined ? [] : [`only of ${chosen.join(', ')}`]),
+  ...(foreign === true ? [`of another cluster of this name${id === undefined ? '' : `, with the id ${id}`}`] : []),
+];

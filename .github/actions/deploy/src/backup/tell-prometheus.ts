@@ -1,18 +1,21 @@
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { backupTimes } from '#compiler/monitoring/backup-times.ts';
 import { DeployError } from '../error.ts';
 import { type Backup, begunIn } from '../starrocks/backup/manifest.ts';
+import { standingOf } from '../starrocks/backup/standing.ts';
 import type { BucketRun } from './bucket-run.ts';
 
 /**
  * Returns the file that tells a Prometheus when the last backups were made.
  * @param all the newest first
  */
-export function rulesOf(cluster: string, all: readonly Backup[]): string {
-  const proven = all.find(one => one.proven);
-  const [last] = all;
+export function rulesOf({ cluster, backup }: ClusterJson, all: readonly Backup[]): string {
+  const { good, flawed } = standingOf(all, backup?.databases);
+  const begun = (one: Backup | undefined) => (one === undefined ? null : begunIn(one));
   return backupTimes(cluster, {
-    last: last === undefined ? null : begunIn(last),
-    proven: proven === undefined ? null : begunIn(proven),
+    last: begun(good[0]),
+    proven: begun(good.find(one => one.proven)),
+    flawed: begun(flawed?.backup),
   });
 }
 
@@ -24,7 +27,7 @@ export async function tellPrometheus(run: BucketRun): Promise<void> {
   if (watching.length === 0 || run.onlyReads) return;
   run.doing('telling Prometheus');
   try {
-    const text = rulesOf(cluster.cluster, await connected.bucket.backups());
+    const text = rulesOf(cluster, await run.backups());
     const write = async () => {
       for (const host of watching) await (await connected.machines.open(host)).writeBackups(text);
     };

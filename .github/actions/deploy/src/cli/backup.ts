@@ -3,6 +3,7 @@ import { contentText, listText } from '../backup/list-text.ts';
 import { rulesOf } from '../backup/tell-prometheus.ts';
 import { DeployError } from '../error.ts';
 import { readDesired } from '../repository/desired.ts';
+import { ALL } from '../starrocks/backup/restore-plan.ts';
 import { canAsk } from './ask.ts';
 import { lastReportInTerminal, runInTerminal } from './run-in-terminal.ts';
 import { exitCode, inputOf, type TerminalOptions } from './terminal-options.ts';
@@ -22,7 +23,7 @@ export async function backup({ list, rules, ...options }: BackupOptions): Promis
   const found = await listBackups(await inputOf('backup', options), process.env);
   if (rules === true) {
     const { cluster } = await readDesired(options.generated);
-    process.stdout.write(rulesOf(cluster.cluster, found));
+    process.stdout.write(rulesOf(cluster, found));
     return 0;
   }
   process.stdout.write(options.json === true ? `${JSON.stringify(found, null, 2)}\n` : `${listText(found)}\n`);
@@ -36,9 +37,11 @@ export async function restoreWhat(what: string | undefined, options: BackupOptio
   if (options.metadata === true) return runInTerminal('restore', { ...options, task: 'metadata' });
   if (options.swap === true && what === undefined)
     throw misused('A swap needs the name of the table that it replaces.', 'npm run restore -- sales.orders --swap');
+  if (options.databases !== undefined && what !== ALL)
+    throw misused('Databases are chosen among all.', `npm run restore -- ${ALL} --databases ${options.databases}`);
   if (what !== undefined) return options.swap === true ? swap(what, options) : restoreData(what, options);
   const found = await listBackups(await inputOf('restore', options), process.env);
-  process.stdout.write(`${contentText(found, options.from)}\n`);
+  process.stdout.write(`${contentText(found, options.from ?? '')}\n`);
   return 0;
 }
 

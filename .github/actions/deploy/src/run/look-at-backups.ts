@@ -2,10 +2,13 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../error.ts';
 import { BackupBucket } from '../starrocks/backup/backup-bucket.ts';
 import type { ClientOptions } from '../starrocks/backup/bucket-client.ts';
-import { begunIn } from '../starrocks/backup/manifest.ts';
+import { type Backup, begunIn } from '../starrocks/backup/manifest.ts';
+import { standingOf } from '../starrocks/backup/standing.ts';
+import { identityOf, withOwners } from '../starrocks/backup/whose-backup.ts';
 import { type VolumeSettings, volumeSettings } from '../starrocks/storage-volume.ts';
-import { ageOfBackups, lateBackups, unknownBackups } from '../verify/backups.ts';
+import { ageOfBackups, flawedBackup, lateBackups, unknownBackups } from '../verify/backups.ts';
 import type { Deviation } from '../verify/deviation.ts';
+import { unknown } from '../world/world.ts';
 import type { Machines } from './fleet.ts';
 import type { RunOptions, RunState } from './run-state.ts';
 
@@ -31,11 +34,16 @@ export async function lookAtBackups(
     const settings = volumeSettings(backup, service_secrets);
     if (settings.secrets === null) throw withoutKeys(Object.values(backup.secrets));
     const found = await openBucket(machines, cluster, settings).backups();
-    const all = found.map(one => ({ begun: begunIn(one), proven: one.proven }));
+    const { good, flawed } = standingOf(await owned(found, machines), backup.databases);
+    const all = good.map(one => ({ begun: begunIn(one), proven: one.proven }));
     const now = new Date();
     // StarRocks restores a cluster snapshot only as a whole, so none can prove itself.
     const isDue = ({ kind }: Deviation) => cluster.shared_data === undefined || kind !== 'no-proven-backup';
-    return { advice: [ageOfBackups(all, now)], findings: lateBackups(backup, all, now).filter(isDue) };
+    const findings = [
+      ...(flawed === null ? [] : [flawedBackup(flawed.backup.name, flawed.flaw)]),
+      ...lateBackups(backup, all, now).filter(isDue),
+    ];
+    return { advice: [ageOfBackups(all, now)], findings };
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
     const { message, hint } = error.problem;
@@ -44,6 +52,15 @@ export async function lookAtBackups(
       ? { advice: [], findings: [unknownBackups(backup, message, hint)] }
       : { advice: [`The age of the last backup is not known. ${message}`], findings: [] };
   }
+}
+
+async function owned(all: readonly Backup[], machines: Machines): Promise<Backup[]> {
+  if (all.length === 0) return [];
+  const rows = await machines.live.rows({ hosts: {}, cluster: unknown('not asked yet') });
+  const cluster = rows.known
+    ? identityOf(rows.value.frontends, {})
+    : identityOf(null, await machines.observeMachines());
+  return withOwners(all, cluster);
 }
 
 const withoutKeys = (names: readonly string[]): DeployError =>

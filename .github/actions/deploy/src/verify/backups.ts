@@ -12,9 +12,9 @@ export interface BackupSeen {
 /** Tells how old the last backup and the last proven one are. @param all the newest first */
 export function ageOfBackups(all: readonly BackupSeen[], now: Date): string {
   const [last] = all;
-  if (last === undefined) return 'There is no backup of this cluster.';
+  if (last === undefined) return 'There is no whole backup of this cluster.';
   const proven = all.find(one => one.proven);
-  const ago = ({ begun }: BackupSeen) => `${span((now.getTime() - begun.getTime()) / 1000)} old`;
+  const ago = ({ begun }: BackupSeen) => `${span(Math.max(0, now.getTime() - begun.getTime()) / 1000)} old`;
   return `The last backup is ${ago(last)}, ${proven === undefined ? 'and none has proven itself' : `and the last proven one ${ago(proven)}`}.`;
 }
 
@@ -43,6 +43,12 @@ const PROVE = '`npm run backup -- --prove` brings a part of the last one back, a
 /** The time and not the age, which would be another one in each check. */
 const from = (one: BackupSeen | undefined): string =>
   one === undefined ? 'none' : `the last one from ${one.begun.toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+
+/** @param flaw a clause: `lacks sales` */
+export const flawedBackup = (name: string, flaw: string): Deviation => ({
+  ...{ kind: 'no-new-backup', severity: 'warning', node: null, expected: 'a whole backup' },
+  ...{ found: `that the newest, ${name}, ${flaw}`, hint: 'It does not count. `npm run backup` makes another one.' },
+});
 
 /** @param why a sentence */
 export const unknownBackups = ({ every }: Pick<Backups, 'every'>, why: string, hint: string): Deviation => ({
