@@ -98,6 +98,8 @@ export async function fakeFe(answer: (sql: string) => Answer = () => 'ok'): Prom
     side.on('query', take);
     // mysql2's server tells of the text `SET …` as of a statement to prepare.
     side.on('stmt_prepare', take);
+    // And of `EXECUTE AS …` as of one to execute, with the text last.
+    side.on('stmt_execute', (...given: string[]) => take(given.at(-1) ?? ''));
   });
   const net = (server as unknown as { readonly _server: NetServer })._server;
   await new Promise<void>(resolve => net.listen(0, '127.0.0.1', resolve));

@@ -1,0 +1,194 @@
+import { escape as quoted } from 'mysql2';
+import { propertyList, sqlName } from '../../quoting.ts';
+import type { SqlRow } from '../../rows.ts';
+import type { ClusterSql } from '../cluster-sql.ts';
+import { type Change, type Cluster, isRefusal } from './change.ts';
+import {
+  type Grant,
+  type Grantee,
+  granteeText,
+  grantStatement,
+  type Rights,
+  readRights,
+  readUserName,
+  type UserName,
+  userText,
+} from './grants.ts';
+
+export interface Role {
+  readonly name: string;
+  /** '' for none. */
+  readonly comment: string;
+  /** Roles that it was granted. */
+  readonly roles: readonly string[];
+}
+
+export interface User extends UserName {
+  /** How the user logs in. StarRocks shows no password, and no hash of one. */
+  readonly login: 'open' | 'password' | { readonly plugin: string; readonly as: string | null };
+  readonly roles: readonly string[];
+}
+
+export interface Accounts {
+  /** Those that people have made, and `public`. */
+  readonly roles: readonly Role[];
+  readonly users: readonly User[];
+  readonly grants: readonly Grant[];
+  /** Rights that no statement can give again. */
+  readonly otherRights: readonly string[];
+}
+
+/** How the sessions of a user begin. */
+export interface Habits {
+  readonly user: UserName;
+  /** The roles that are in force at a login; null if StarRocks did not tell. */
+  readonly defaultRoles: readonly string[] | null;
+  /** As SHOW PROPERTY has them, without empty ones. */
+  readonly properties: Readonly<Record<string, string>>;
+}
+
+export const NO_ACCOUNTS: Accounts = { roles: [], users: [], grants: [], otherRights: [] };
+
+/** Of the built-in roles, only this one takes grants. */
+const EVERYBODY = 'public';
+
+const shown = (text = 'NULL'): string | null => (text === 'NULL' || text === '' ? null : text);
+
+/** Reads all roles and users with their rights. @throws SqlFailure */
+export async function readAccounts(sql: Cluster): Promise<Accounts> {
+  const all: Rights[] = [];
+  const rolesOf = async (whom: string, to: Grantee): Promise<readonly string[]> => {
+    const rights = readRights(await sql.query(`SHOW GRANTS FOR ${whom}`), to);
+    all.push(rights);
+    return rights.roles;
+  };
+  const roles: Role[] = [];
+  for (const { Name: name = '', Builtin: builtin = 'false', Comment: comment } of await sql.query('SHOW ROLES')) {
+    if (builtin.toLowerCase() === 'true' && name !== EVERYBODY) continue;
+    const role = { role: name };
+    roles.push({ name, comment: shown(comment) ?? '', roles: await rolesOf(granteeText(role), role) });
+  }
+  const users: User[] = [];
+  for (const row of await sql.query('SHOW ALL AUTHENTICATION')) {
+    const identity = row['UserIdentity'] ?? '';
+    const user = readUserName(identity);
+    if (user === null) all.push({ roles: [], grants: [], others: [`all rights of ${identity}`] });
+    else users.push({ ...user, login: loginOf(row), roles: await rolesOf(userText(user), { user }) });
+  }
+  return { roles, users, grants: all.flatMap(one => one.grants), otherRights: all.flatMap(one => one.others) };
+}
+
+function loginOf({ Password: password, AuthPlugin: named, UserForAuthPlugin: as }: SqlRow): User['login'] {
+  const plugin = shown(named)?.toLowerCase() ?? NATIVE;
+  if (plugin !== NATIVE) return { plugin, as: shown(as) };
+  return password === 'No' ? 'open' : 'password';
+}
+
+const NATIVE = 'mysql_native_password';
+
+/** Ends the session of `sql`, so nothing else may use it meanwhile. @throws SqlFailure */
+export async function readHabits(sql: Pick<ClusterSql, 'query' | 'close'>, users: readonly User[]): Promise<Habits[]> {
+  const found: Habits[] = [];
+  for (const { name, host, isDomain, roles } of users) {
+    const user = { name, host, isDomain };
+    const rows = await sql.query(`SHOW PROPERTY FOR ${quoted(name)}`);
+    const properties = rows.flatMap(({ Key: key = '', Value: value }) =>
+      shown(value) === null ? [] : [[key, value]],
+    );
+    // Nobody can change the roles of root.
+    const inForce = roles.length === 0 || name === 'root' ? roles : await rolesAtLogin(sql, user);
+    const defaultRoles = inForce === null ? null : roles.filter(role => inForce.includes(role));
+    found.push({ user, defaultRoles, properties: Object.fromEntries(properties) });
+  }
+  return found;
+}
+
+/** StarRocks shows default roles nowhere but in a session of the user. That needs the privilege IMPERSONATE. */
+async function rolesAtLogin(sql: Pick<ClusterSql, 'query' | 'close'>, user: UserName): Promise<string[] | null> {
+  try {
+    await sql.query(`EXECUTE AS ${userText(user)} WITH NO REVERT`);
+    const [{ who, roles = '' } = {}] = await sql.query('SELECT CURRENT_USER() AS who, CURRENT_ROLE() AS roles');
+    // If the connection broke between both statements, these are the roles of this run.
+    return who === userText(user) ? roles.split(/, */) : null;
+  } catch (error) {
+    if (!isRefusal(error)) throw error;
+    return null;
+  } finally {
+    sql.close();
+  }
+}
+
+/** The hash of no password: who gets it cannot log in. */
+export const LOCKED = `*${'0'.repeat(40)}`;
+
+function userStatement(user: User): string {
+  const { login } = user;
+  if (login === 'open') return `CREATE USER IF NOT EXISTS ${userText(user)}`;
+  const { plugin, as } = login === 'password' ? { plugin: NATIVE, as: LOCKED } : login;
+  return `CREATE USER IF NOT EXISTS ${userText(user)} IDENTIFIED WITH ${sqlName(plugin)}${as === null ? '' : ` AS ${quoted(as)}`}`;
+}
+
+const sameUser = (one: UserName) => (other: UserName) => userText(one) === userText(other);
+
+/** Returns the users of `wanted` that the cluster does not have. */
+export const newUsers = (wanted: Accounts, present: Accounts): User[] =>
+  wanted.users.filter(user => !present.users.some(sameUser(user)));
+
+/** Makes the roles and users that are missing, without any right. A user who is there keeps the password. */
+export function accountChanges(wanted: Accounts, present: Accounts): Change[] {
+  const roles = wanted.roles.filter(({ name }) => !present.roles.some(role => role.name === name));
+  return [
+    ...roles.map(({ name, comment }) => ({
+      what: `the role ${name}`,
+      statements: [`CREATE ROLE IF NOT EXISTS ${sqlName(name)}${comment === '' ? '' : ` COMMENT ${quoted(comment)}`}`],
+    })),
+    ...newUsers(wanted, present).map(user => ({
+      what: `the user ${userText(user)}`,
+      statements: [userStatement(user)],
+    })),
+  ];
+}
+
+const roleStatement = (role: string, to: Grantee): string => `GRANT ${sqlName(role)} TO ${granteeText(to)}`;
+
+const rightStatements = ({ roles, users, grants }: Accounts): string[] => [
+  ...grants.map(grantStatement),
+  ...roles.flatMap(one => one.roles.map(role => roleStatement(role, { role: one.name }))),
+  ...users.flatMap(user => user.roles.map(role => roleStatement(role, { user }))),
+];
+
+/** Gives the privileges and roles that are missing. Their objects must be there. */
+export function rightChanges(wanted: Accounts, present: Accounts): Change[] {
+  const given = new Set(rightStatements(present));
+  return rightStatements(wanted)
+    .filter(statement => !given.has(statement))
+    .map(statement => ({ what: statement, statements: [statement] }));
+}
+
+/** Puts no role in force that was not known to be. A user who is there keeps the default roles of today too. */
+export function habitChanges(wanted: readonly Habits[], present: readonly Habits[]): Change[] {
+  return wanted.flatMap(({ user, defaultRoles, properties }) => {
+    const now = present.find(one => sameUser(user)(one.user));
+    const roles = new Set([...(now?.defaultRoles ?? []), ...(defaultRoles ?? [])]);
+    const changes = Object.entries(properties)
+      .filter(([key, value]) => now?.properties[key] !== value)
+      .map(([key, value]) => ({
+        what: `the property ${key} of ${user.name}`,
+        statements: [propertyStatement(user, key, value)],
+      }));
+    if (roles.size === (now?.defaultRoles?.length ?? 0)) return changes;
+    return [
+      { what: `the default roles of ${userText(user)}`, statements: [defaultStatement(user, [...roles])] },
+      ...changes,
+    ];
+  });
+}
+
+/** Only root may alter root, and early releases of 3.3 have no other property than this one. */
+const propertyStatement = (user: UserName, key: string, value: string): string =>
+  key === 'max_user_connections'
+    ? `SET PROPERTY FOR ${quoted(user.name)} ${propertyList({ [key]: value })}`
+    : `ALTER USER ${userText(user)} SET PROPERTIES (${propertyList({ [key]: value })})`;
+
+export const defaultStatement = (user: UserName, roles: readonly string[]): string =>
+  `SET DEFAULT ROLE ${roles.map(role => quoted(role)).join(', ')} TO ${userText(user)}`;

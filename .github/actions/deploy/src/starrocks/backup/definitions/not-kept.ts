@@ -1,0 +1,38 @@
+import { sqlName } from '../../quoting.ts';
+import type { Cluster } from './change.ts';
+
+/** Something of which a backup has only the name: StarRocks hides its secrets, or it would start by itself. */
+export interface NotKept {
+  /** `the pipe sales.from_s3` */
+  readonly what: string;
+  /** Absent for what belongs to the whole cluster. */
+  readonly database?: string;
+}
+
+/** Readers by what they read. */
+export const NOT_KEPT: Readonly<Record<string, (sql: Cluster) => Promise<NotKept[]>>> = {
+  'external catalogs': async sql =>
+    (await sql.query('SHOW CATALOGS')).flatMap(({ Catalog: name, Type: type }) =>
+      type === 'Internal' ? [] : { what: `the external catalog ${name}` },
+    ),
+  'global functions': async sql =>
+    (await sql.query('SHOW GLOBAL FUNCTIONS')).map(row => ({ what: `the global function ${Object.values(row)[0]}` })),
+  'scheduled tasks': async sql =>
+    (await sql.query('SELECT TASK_NAME, SCHEDULE, `DATABASE`, DEFINITION FROM information_schema.tasks')).flatMap(
+      ({ TASK_NAME: name = '', SCHEDULE: schedule = '', DATABASE: database = '', DEFINITION: text }) =>
+        // A materialized view makes its own task.
+        !schedule.startsWith('PERIODICAL') || /^mv-\d+$/.test(name)
+          ? []
+          : { what: `the task ${name} (${schedule}: ${text})`, ...(database !== '' && { database }) },
+    ),
+  pipes: async sql =>
+    (await sql.query('SELECT DATABASE_NAME, PIPE_NAME FROM information_schema.pipes')).map(
+      ({ DATABASE_NAME: database = '', PIPE_NAME: name }) => ({ what: `the pipe ${database}.${name}`, database }),
+    ),
+};
+
+/** They come back with the snapshot of a whole database, from StarRocks 3.4 on, and in no other way. */
+export const readFunctions = async (sql: Cluster, database: string): Promise<NotKept[]> =>
+  (await sql.query(`SHOW FUNCTIONS FROM ${sqlName(database)}`)).map(row => ({
+    ...{ what: `the function ${database}.${Object.values(row)[0]}`, database },
+  }));

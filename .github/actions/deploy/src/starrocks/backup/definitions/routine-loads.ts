@@ -1,0 +1,81 @@
+import { propertyList, sqlName } from '../../quoting.ts';
+import { type Cluster, isRefusal } from './change.ts';
+import type { TableName } from './table-settings.ts';
+
+type Properties = Readonly<Record<string, string>>;
+
+/** A restore never makes one: a new job runs at once, and only a person knows where the topic stands. */
+export interface RoutineLoad extends TableName {
+  readonly name: string;
+  /** `RUNNING`, `PAUSED` or `NEED_SCHEDULE` */
+  readonly state: string;
+  /** By partition of the topic: the last offset that was loaded, or a word such as `OFFSET_BEGINNING`. */
+  readonly progress: Properties;
+  /** null if StarRocks does not show it, as for Pulsar. */
+  readonly job: Job | null;
+}
+
+interface Job {
+  /** Separators, COLUMNS, PARTITION and WHERE, in SQL. */
+  readonly clauses: string;
+  readonly properties: Properties;
+  readonly kafka: Properties;
+}
+
+export async function readLoads(sql: Cluster, database: string): Promise<RoutineLoad[]> {
+  const loads: RoutineLoad[] = [];
+  for (const row of await sql.query(`SHOW ROUTINE LOAD FROM ${sqlName(database)}`)) {
+    const { Name: name = '', TableName: table = '', State: state = '', Progress: progress = '' } = row;
+    const offsets = [...progress.matchAll(/"([^"]+)":"?([^",}]+)/g)].map(([, partition, offset]) => [
+      partition,
+      offset,
+    ]);
+    const load = { database, table, name };
+    loads.push({ ...load, state, progress: Object.fromEntries(offsets), job: await readJob(sql, load) });
+  }
+  return loads;
+}
+
+async function readJob(sql: Cluster, { database, table, name }: TableName & { name: string }): Promise<Job | null> {
+  const rows = await sql.query(`SHOW CREATE ROUTINE LOAD ${sqlName(database, name)}`).catch(error => {
+    if (!isRefusal(error)) throw error;
+    return [];
+  });
+  const [, text = ''] = Object.values(rows[0] ?? {});
+  const rest = text.slice(text.indexOf(` on ${table}`) + ` on ${table}`.length);
+  const [, clauses, properties = '', kafka = ''] = /^,?(.*)\nPROPERTIES\n(.*)\nFROM KAFKA\n(.*)$/s.exec(rest) ?? [];
+  if (clauses === undefined) return null;
+  return { clauses: clauses.trim(), properties: pairsIn(properties), kafka: pairsIn(kafka) };
+}
+
+/** Each has a line of its own, and StarRocks escapes nothing in a value. */
+function pairsIn(text: string): Properties {
+  const pairs = [...text.matchAll(/^"([^"]+)"="(.*?)"(?=,\n"|\n\))/gms)].map(([, key = '', value = '']) => {
+    // StarRocks shows the number of the character, and CREATE would take its first digit for the character.
+    const isByte = /^(enclose|escape)$/.test(key) && /^\d+$/.test(value);
+    return [key, isByte ? String.fromCharCode(Number(value)).replace('\0', '') : value];
+  });
+  return Object.fromEntries(pairs.filter(([, value]) => value !== ''));
+}
+
+/** The offset at which a new job goes on (KafkaProgress.java). */
+const nextOffset = (last: string): string =>
+  last === 'OFFSET_ZERO' ? '0' : /^\d+$/.test(last) ? String(BigInt(last) + 1n) : last;
+
+/** Returns what a person needs to start it where it stood when the backup began. */
+export function loadNote({ database, table, name, state, progress, job }: RoutineLoad): string {
+  const stopped = `The routine load ${database}.${name} did not come back${state === 'PAUSED' ? '; it was paused' : ''}.`;
+  if (job === null) return `${stopped} It wrote into ${table}, and stood at ${JSON.stringify(progress)}.`;
+  const offsets = Object.keys(progress).length > 0 && {
+    kafka_partitions: Object.keys(progress).join(','),
+    kafka_offsets: Object.values(progress).map(nextOffset).join(','),
+  };
+  const clauses = job.clauses === '' ? '' : ` ${job.clauses.replaceAll('\n', ' ')}`;
+  const statement = `CREATE ROUTINE LOAD ${sqlName(database, name)} ON ${sqlName(table)}${clauses} PROPERTIES (${propertyList(job.properties)}) FROM KAFKA (${propertyList({ ...job.kafka, ...offsets })});`;
+  const secrets = /\*{3}/.test(statement) ? ', with its secrets in place of the asterisks' : '';
+  const from =
+    offsets === false
+      ? 'It had no offsets yet. This starts it'
+      : 'It may load again what came between the start of the backup and its snapshot. This starts it at the offsets of the backup';
+  return `${stopped} ${from}${secrets}: ${statement}`;
+}

@@ -1,0 +1,98 @@
+import { propertyList, sqlName } from '../../quoting.ts';
+import { type DataTable, partitionsStatement, wideTable } from '../../replicas.ts';
+import type { Change, Cluster } from './change.ts';
+
+export interface TableName {
+  readonly database: string;
+  readonly table: string;
+}
+
+type Properties = Readonly<Record<string, string>>;
+
+/** Properties by which StarRocks deletes the partitions of a table. */
+export type Expiry = Properties;
+
+/** The properties of a table that a restore does not leave as they were. */
+export interface TableSettings extends TableName {
+  /** Of the partition with the most. */
+  readonly replicas: number;
+  /** Its colocation group; null for none. */
+  readonly colocation: string | null;
+  readonly expiry: Expiry;
+}
+
+/** Each kind of expiry, with the value that switches it off (DynamicPartitionUtil.java). */
+const HELD: Properties = {
+  'dynamic_partition.enable': 'false',
+  partition_live_number: '-1',
+  partition_ttl: '0 DAY',
+  partition_retention_condition: '',
+};
+
+/** Returns the statement that StarRocks shows for a table or a view. */
+export async function createText(sql: Cluster, { database, table }: TableName): Promise<string> {
+  const [, text = ''] = Object.values((await sql.query(`SHOW CREATE TABLE ${sqlName(database, table)}`))[0] ?? {});
+  return text;
+}
+
+/** Each has a line of its own, and StarRocks escapes nothing in a value. */
+async function readProperties(sql: Cluster, table: TableName): Promise<Properties> {
+  const text = await createText(sql, table);
+  const lines = text.slice(text.lastIndexOf('\nPROPERTIES (')).matchAll(/^"([\w.]+)" = "(.*?)"(?=,\n"|\n\))/gms);
+  return Object.fromEntries([...lines].map(([, key, value]) => [key, value]));
+}
+
+const expiryIn = (properties: Properties): Properties =>
+  Object.fromEntries(Object.entries(properties).filter(([key, value]) => key in HELD && value !== HELD[key]));
+
+export const readExpiry = async (sql: Cluster, table: TableName): Promise<Expiry> =>
+  expiryIn(await readProperties(sql, table));
+
+export async function readSettings(sql: Cluster, of: DataTable): Promise<TableSettings> {
+  const { database, table } = of;
+  const properties = await readProperties(sql, of);
+  const { replicas } = wideTable(of, await sql.query(partitionsStatement(of)));
+  return {
+    ...{ database, table, replicas: replicas || Number(properties['replication_num'] ?? 1) },
+    ...{ colocation: properties['colocate_with'] ?? null, expiry: expiryIn(properties) },
+  };
+}
+
+const setStatement = ({ database, table }: TableName, properties: Properties): string =>
+  `ALTER TABLE ${sqlName(database, table)} SET (${propertyList(properties)})`;
+
+/** StarRocks takes one such property in a statement. */
+export const holdChanges = (table: TableName, expiry: Expiry): Change[] =>
+  Object.keys(expiry).map(key => ({
+    what: `to switch off ${key} of ${table.database}.${table.table}, so it may soon delete old partitions`,
+    statements: [setStatement(table, { [key]: HELD[key] ?? '' })],
+  }));
+
+/** Returns a sentence for each kind of expiry that stands still, with the statement that starts it. */
+export const heldNotes = (table: TableName, expiry: Expiry): string[] =>
+  Object.entries(expiry).map(([key, value]) => {
+    const more = key.startsWith('dynamic_') ? ' and gets no new ones, so loads will fail in time' : '';
+    const start = setStatement(table, { [key]: value });
+    return `${table.database}.${table.table} keeps its old partitions${more}. To start ${key.split('.')[0]} again: ${start};`;
+  });
+
+/** The replicas come first: StarRocks changes none of a table in a group. */
+export function settingChanges(wanted: TableSettings, now: Pick<TableSettings, 'replicas' | 'colocation'>): Change[] {
+  const { database, table, replicas, colocation } = wanted;
+  const number = String(replicas);
+  const changes: Change[] = [];
+  if (now.replicas !== replicas) {
+    const partitions = `ALTER TABLE ${sqlName(database, table)} MODIFY PARTITION (*) SET (${propertyList({ replication_num: number })})`;
+    changes.push({
+      what: `the number of replicas of ${database}.${table}`,
+      statements: [setStatement(wanted, { 'default.replication_num': number }), partitions],
+    });
+  }
+  if (colocation !== null && now.colocation !== colocation) {
+    changes.push({
+      what: `the colocation of ${database}.${table} with ${colocation}`,
+      statements: [setStatement(wanted, { colocate_with: colocation })],
+    });
+  }
+  return changes;
+}

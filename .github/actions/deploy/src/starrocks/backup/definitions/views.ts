@@ -1,0 +1,28 @@
+import { sqlName } from '../../quoting.ts';
+import type { Change } from './change.ts';
+import type { TableName } from './table-settings.ts';
+
+/** A view, a materialized view or an external table: it has no data in a backup. */
+export interface View extends TableName {
+  /** As SHOW PROC has it: `VIEW`, `MATERIALIZED_VIEW`, `MYSQL`. */
+  readonly type: string;
+  /** Of SHOW CREATE TABLE: StarRocks has a query in no other form. Names in it may lack their database. */
+  readonly text: string;
+}
+
+const isExternal = ({ type }: View): boolean => !type.endsWith('VIEW');
+
+export const viewName = (view: View): string =>
+  `the ${isExternal(view) ? 'external table' : view.type.toLowerCase().replace('_', ' ')} ${view.database}.${view.table}`;
+
+/** StarRocks shows a password as nothing, or as asterisks. */
+export const lacksSecret = (view: View): boolean =>
+  isExternal(view) && /"password" = ""|" = "[^"\n]*\*{3}[^"\n]*"/.test(view.text);
+
+/** @param backends how many can hold a replica: StarRocks refuses a materialized view that asks for more */
+export function viewChange(view: View, backends: number): Change {
+  const text = view.text
+    .replace(/;\s*$/, '')
+    .replace(/(?<=^"replication_num" = ")\d+/m, replicas => String(Math.min(Number(replicas), backends)));
+  return { what: viewName(view), statements: [`USE ${sqlName(view.database)}`, text] };
+}
