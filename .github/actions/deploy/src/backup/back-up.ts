@@ -24,6 +24,7 @@ import { lookAfterBackups } from './look-after-backups.ts';
 import { beginMetadata } from './metadata.ts';
 import { concludeBackup, freeName } from './new-backup.ts';
 import { prove, removeLeft } from './prove.ts';
+import { saveDefinitions } from './save-definitions.ts';
 import { snapshotCluster } from './snapshot-cluster.ts';
 
 /**
@@ -60,7 +61,7 @@ async function carryOut(run: BucketRun): Promise<void> {
   await removeLeft(run);
   const name = await freeName(run, run.started);
   const saveMetadata = await beginMetadata(run, name);
-  run.doing('reading users, grants and views');
+  await saveDefinitions(run, name);
   const definitions = await readDefinitions(sql);
   notes.push(...definitions.untold);
   await bucket.write(`${name}/${OBJECTS.definitions}`, definitions.sql);
