@@ -5,6 +5,10 @@ on:
   schedule:
     - cron: '23 1 * * *'
   workflow_dispatch:
+    inputs:
+      databases:
+        description: Only these databases, separated by commas. Empty for those of cluster.yaml
+        type: string
 permissions: {}
 jobs:
   clusters:
@@ -34,6 +38,7 @@ jobs:
       matrix:
         cluster: ${{ fromJSON(needs.clusters.outputs.clusters) }}
     runs-on: ${{ vars.STARROCKS_RUNNER || 'ubuntu-24.04' }}
+    # GitHub's own runners allow no more than six hours. StarRocks goes on copying, and the next run completes the backup.
     timeout-minutes: 350
     # Only github.com knows `deployment`; see deploy-cluster.yml.
     environment: ${{ fromJSON(format(github.server_url == 'https://github.com' && '{{"name":"starrocks{0}","deployment":false}}' || '{{"name":"starrocks{0}"}}', matrix.cluster && format('-{0}', matrix.cluster))) }}
@@ -57,6 +62,7 @@ jobs:
         with:
           mode: backup
           cluster-name: ${{ matrix.cluster }}
+          databases: ${{ inputs.databases }}
           ssh-key: ${{ secrets.SSH_PRIVATE_KEY }}
           ssh-passphrase: ${{ secrets.SSH_PASSPHRASE }}
           starrocks-password: ${{ secrets.STARROCKS_PASSWORD }}

@@ -1,8 +1,8 @@
-import { describe, expect, it } from 'vitest';
-import type { OnProgress } from '#deploy/run/contract.ts';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { readManifest } from '#deploy/starrocks/backup/manifest.ts';
 import { snapshotName } from '#deploy/starrocks/backup/snapshot-job.ts';
 import {
+  bucketFor,
   clusterWithBucket,
   desired,
   fe,
@@ -90,35 +90,71 @@ describe('a database that StarRocks refuses', () => {
   });
 });
 
-describe('an interrupted run', () => {
-  it('leaves no backup, and the next one goes on with its snapshots', async () => {
-    const cancel = new AbortController();
-    starrocks.stuck = database => (database === 'hr' ? { error: '' } : undefined);
-    const onProgress: OnProgress = ({ doing }) => void (doing?.includes('hr: ') && cancel.abort());
-    const report = await run({ signal: cancel.signal, onProgress });
-    expect(report.problems.map(({ code }) => code)).toEqual(['E_CANCELLED']);
-    expect(await manifests()).toEqual([]);
-    starrocks.stuck = () => undefined;
-    const begun = fe.statements.filter(sql => sql.startsWith('BACKUP')).length;
-    const next = await run();
-    expect([next.outcome, next.dangers.length]).toEqual(['changed', 2]);
-    expect(next.dangers[0]).toMatch(/^sales is as of .* UTC, when an interrupted run began to copy it\.$/);
-    expect(fe.statements.filter(sql => sql.startsWith('BACKUP'))).toHaveLength(begun);
-    // These snapshots are in a backup now.
-    expect((await run()).dangers).toEqual([]);
+it('a backup of somebody else is waited for', async () => {
+  starrocks.begin('sales', 'monday', { state: 'UPLOADING' });
+  expect((await run()).outcome).toBe('changed');
+  expect((await manifests())[0]?.databases['sales']?.snapshot).toMatch(/^sales_/);
+});
+
+describe('names beyond ASCII', () => {
+  const tables = async () => (await manifests())[0]?.databases['sales']?.tables;
+  beforeEach(() => {
+    starrocks.databases['sales'] = { orders: 3, 明细: 2, 订单: 1 };
   });
 
-  it('has left a snapshot without a newer table: the next one begins anew', async () => {
-    starrocks.begin('sales', snapshotName('sales', new Date(), false), { state: 'UPLOADING', tables: ['orders'] });
+  it('are in the backup of a leader with UTF-8', async () => {
+    expect([(await run()).problems, await tables()]).toEqual([[], ['orders', '明细', '订单']]);
+  });
+
+  it('are named as missing while the leader would spoil them, and the other tables get a snapshot of their own', async () => {
+    starrocks.encoding = 'ASCII';
     const report = await run();
-    expect([report.outcome, report.dangers]).toEqual(['changed', []]);
-    expect((await manifests())[0]?.databases['sales']?.tables).toEqual(['orders', 'items']);
+    expect([report.outcome, report.problems]).toMatchObject([
+      'failed',
+      ['明细', '订单'].map(table => ({
+        message: `The table sales.${table} is not in the backup: the leader does not run with UTF-8, and would spoil its names.`,
+        hint: expect.stringContaining('npm run repair -- restart'),
+      })),
+    ]);
+    const sales = { tables: ['orders'], snapshot: expect.stringMatching(/_part$/) };
+    expect(await manifests()).toMatchObject([
+      { databases: { sales }, missing: [{ what: 'sales.明细' }, { what: 'sales.订单' }] },
+    ]);
+  });
+});
+
+it('tables whose names differ only in their case are all in the backup', async () => {
+  starrocks.databases['sales'] = { orders: 3, Orders: 2 };
+  expect((await run()).problems).toEqual([]);
+  expect((await manifests())[0]?.databases['sales']?.tables).toEqual(['orders', 'Orders']);
+});
+
+describe('the counts of rows', () => {
+  const counts = async () => {
+    const text = await bucketFor(desired.cluster).read(`${(await manifests())[0]?.name}/rows.json`);
+    return JSON.parse(text).sales;
+  };
+  const partition = (name: string, IS_TEMP: string) => ({
+    ...{ TABLE_NAME: 'orders', PARTITION_NAME: name, PARTITION_ID: '99', VISIBLE_VERSION: '2', DATA_SIZE: '0' },
+    ...{ REPLICATION_NUM: '3', IS_TEMP },
   });
 
-  it('of somebody else is waited for', async () => {
-    starrocks.begin('sales', 'monday', { state: 'UPLOADING' });
-    expect((await run()).outcome).toBe('changed');
-    expect((await manifests())[0]?.databases['sales']?.snapshot).toMatch(/^sales_/);
+  it('are of the moment of the snapshot: without a partition or a load that came seconds later', async () => {
+    starrocks.stuck = database => {
+      if (database !== 'sales') return undefined;
+      starrocks.partitions['sales'] = [partition('p4', '0')];
+      starrocks.databases['sales'] = { orders: 3, items: 5 };
+      return undefined;
+    };
+    expect((await run()).problems).toEqual([]);
+    expect(await counts()).toEqual({ orders: { p1: [4, 3, starrocks.ids['sales.orders']] }, items: {} });
+  });
+
+  it('are not asked of a temporary partition, which would fail those of the others', async () => {
+    starrocks.partitions['sales'] = [partition('overwrite', '1')];
+    starrocks.refuse = sql => (sql.includes('PARTITION (`overwrite`)') ? 'Unknown partition' : undefined);
+    await run();
+    expect(await counts()).toMatchObject({ orders: { p1: [4, 3, expect.any(String)] } });
   });
 });
 
@@ -130,15 +166,47 @@ describe('a job that hangs', () => {
       'failed',
       [{ code: 'E_STORAGE', message: 'StarRocks cannot write to the bucket: Access Denied.' }],
     ]);
-    expect(fe.statements.filter(sql => /^(BACKUP|CANCEL)/.test(sql))).toHaveLength(2);
+    expect(fe.statements.filter(sql => /^(BACKUP|CANCEL)/.test(sql))).toHaveLength(4);
     expect(await manifests()).toEqual([]);
+  });
+
+  it('in one database keeps the run from no other one', async () => {
+    starrocks.stuck = (of, state) => (of === 'sales' && state === 'UPLOADING' ? { error: 'disk broken' } : undefined);
+    expect((await run()).problems).toMatchObject([
+      { message: 'The database sales is not in the backup: disk broken.' },
+    ]);
+    expect(await manifests()).toMatchObject([{ databases: { hr: {} }, missing: [{ what: 'sales' }] }]);
+  });
+
+  it.each(['PENDING', 'UPLOADING'])('without an error in %s is given up in the end', async still => {
+    starrocks.stuck = (database, state) => (database === 'sales' && state === still ? { error: '' } : undefined);
+    expect((await run()).problems).toMatchObject([
+      { message: expect.stringContaining(`it has stayed in ${still} without`) },
+    ]);
+    expect(starrocks.jobs.get('sales')?.State).toBe('CANCELLED');
+  });
+
+  it('since the metadata came back from a backup is cancelled, and that of a person is named', async () => {
+    const old = snapshotName('sales', new Date(0), false);
+    starrocks.begin('sales', old);
+    starrocks.begin('hr', 'monday');
+    starrocks.stuck = of =>
+      [old, 'monday'].includes(starrocks.jobs.get(of)?.SnapshotName ?? '') ? { error: '' } : undefined;
+    expect((await run()).problems).toMatchObject([
+      {
+        message: expect.stringContaining('the backup monday is in the way'),
+        hint: expect.stringContaining('CANCEL BACKUP FROM hr'),
+      },
+    ]);
+    expect(fe.statements.filter(sql => sql.startsWith('CANCEL'))).toEqual(['CANCEL BACKUP FROM `sales`']);
+    expect(await manifests()).toMatchObject([{ databases: { sales: {} }, missing: [{ what: 'hr' }] }]);
   });
 
   it('because another FE leads now is begun again under a new name', async () => {
     let times = 0;
     starrocks.stuck = (database, state) => {
       if (database !== 'sales' || state !== 'UPLOAD_INFO') return undefined;
-      return fe.statements.filter(sql => sql.startsWith('BACKUP')).length === 1 && ++times > 0
+      return fe.statements.filter(sql => sql.startsWith('BACKUP SNAPSHOT `sales`')).length === 1 && ++times > 0
         ? { error: '' }
         : undefined;
     };

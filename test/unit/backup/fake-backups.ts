@@ -206,7 +206,11 @@ export class FakeBackups {
     name: string,
     { state = 'PENDING', tables }: { state?: string; tables?: readonly string[] } = {},
   ): void {
-    const taken = this.#tables(database).filter(one => tables?.includes(one.name) ?? true);
+    const all = this.#tables(database);
+    // Of names that differ only in their case, a whole database gives one (BackupRestoreAnalyzer.java).
+    const isFirst = (name: string, at: number) =>
+      all.findIndex(one => one.name.toLowerCase() === name.toLowerCase()) === at;
+    const taken = all.filter((one, at) => tables?.includes(one.name) ?? isFirst(one.name, at));
     this.#taken.set(name, taken);
     const objects = taken.map(one => `[${database}.${one.name} AS ${one.name}]`);
     const job = {
@@ -246,9 +250,7 @@ export class FakeBackups {
       const snapshot = { name, database, tables, timestamp: TIMESTAMP, meta: 'tables', encoding: this.encoding };
       const files = Object.entries((state === 'UPLOADING' ? tabletFiles : infoFiles)(snapshot));
       this.#written.set(key, false);
-      const all = Promise.allSettled(
-        (this.uploads ? files : []).map(([file, text]) => put(place, `__ss_${name}/${file}`, text)),
-      );
+      const all = Promise.allSettled(files.map(([file, text]) => put(place, `__ss_${name}/${file}`, text)));
       void all.then(() => this.#written.set(key, true));
     }
     return this.#written.get(key) === true;

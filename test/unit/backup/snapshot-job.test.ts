@@ -1,13 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import {
-  backupStatement,
-  begunAt,
-  lastJob,
-  namedIn,
-  progressOf,
-  snapshotName,
-  tablesIn,
-} from '#deploy/starrocks/backup/snapshot-job.ts';
+import { backupStatement, begunAt, namedIn, progressOf, snapshotName } from '#deploy/starrocks/backup/snapshot-job.ts';
 
 const noon = new Date('2026-12-24T12:00:00.123Z');
 
@@ -21,30 +13,6 @@ describe('the name of a snapshot', () => {
   it('tells when it was begun, and whether this program did it', () => {
     for (const isPart of [true, false]) expect(begunAt(snapshotName('a', noon, isPart))).toEqual(noon);
     expect(begunAt('monday')).toBeNull();
-  });
-});
-
-describe('the last job of a database', () => {
-  const own = snapshotName('sales', noon, false);
-  const at = (hours: number) => new Date(noon.getTime() + hours * 3_600_000);
-  const means = (name: string, state: string, hours = 1, listed: readonly string[] = []) =>
-    lastJob({ SnapshotName: name, State: state }, { listed: new Set(listed), now: at(hours) });
-
-  it('of an interrupted run is gone on with, running or finished', () => {
-    expect([means(own, 'UPLOADING', 30), means(own, 'FINISHED', 11)]).toEqual(['mine', 'mine']);
-  });
-
-  it('counts for nothing if it is old, has failed, or is in a backup already', () => {
-    expect([means(own, 'FINISHED', 13), means(own, 'CANCELLED'), means(own, 'FINISHED', 1, [own])]).toEqual(
-      Array(3).fill('none'),
-    );
-    expect(lastJob(undefined, { listed: new Set(), now: noon })).toBe('none');
-  });
-
-  it('of somebody else, or with a part of the tables, is waited for and never taken', () => {
-    const part = snapshotName('sales', noon, true);
-    expect([means('monday', 'UPLOADING'), means(part, 'UPLOADING')]).toEqual(['wait', 'wait']);
-    expect([means('monday', 'FINISHED'), means(part, 'FINISHED')]).toEqual(['none', 'none']);
   });
 });
 
@@ -78,19 +46,16 @@ describe('the progress of a job', () => {
   });
 });
 
-it('keeps every name inside its quotes', () => {
+it('keeps every name inside its quotes, and gives StarRocks three days', () => {
+  const limit = "PROPERTIES ('timeout' = '259200')";
   const of = { database: 'a`b.c', snapshot: 's', repository: 'r' };
-  expect(backupStatement(of, null)).toBe('BACKUP SNAPSHOT `a``b.c`.`s` TO `r`');
-  expect(backupStatement(of, ['x.y', 'z`'])).toBe('BACKUP SNAPSHOT `a``b.c`.`s` TO `r` ON (`x.y`, `z```)');
+  expect(backupStatement(of, null)).toBe('BACKUP SNAPSHOT `a``b.c`.`s` TO `r` '.concat(limit));
+  expect(backupStatement(of, ['x.y', 'z`'])).toBe(
+    'BACKUP SNAPSHOT `a``b.c`.`s` TO `r` ON (`x.y`, `z```) '.concat(limit),
+  );
 });
 
 it('finds the tables that a refusal names, and none whose name is only a part of a word', () => {
   const refusal = 'Table: orders_ext can not support backup restore, type: MYSQL';
   expect(namedIn(refusal, ['orders', 'orders_ext', 'ext'])).toEqual(['orders_ext']);
-});
-
-it('tells which tables a job copies, whatever their names are', () => {
-  const row = { BackupObjs: '[default_catalog.sales.orders], [`default_catalog`.`sales`.`a.b`], [sales.sales]' };
-  expect(tablesIn(row, ['orders', 'a.b', 'items', 'sales'])).toEqual(['orders', 'a.b', 'sales']);
-  expect(tablesIn({ BackupObjs: '[default_catalog.sales.orders]' }, ['sales', 'catalog'])).toEqual([]);
 });

@@ -1,12 +1,13 @@
 import { periodSeconds } from '#compiler/contract/backup-period.ts';
-import { plural } from '#compiler/diagnostics/counted.ts';
+import { plural, someNames } from '#compiler/diagnostics/counted.ts';
 import { DeployError, type Problem, problem } from '../error.ts';
 import type { RunReport } from '../report/run-report.ts';
 import type { RunOptions } from '../run/run-state.ts';
 import type { prepare } from '../run/start.ts';
-import { tablesOf } from '../starrocks/backup/begin-snapshot.ts';
-import type { ClusterSql } from '../starrocks/backup/cluster-sql.ts';
-import { type Copy, copyDatabase, INTERRUPTED } from '../starrocks/backup/copy-database.ts';
+import { hintFor, notCopied, tablesOf } from '../starrocks/backup/begin-snapshot.ts';
+import { covers } from '../starrocks/backup/chosen-databases.ts';
+import { Copier } from '../starrocks/backup/copier.ts';
+import { type Copy, INTERRUPTED } from '../starrocks/backup/copy-database.ts';
 import { readDefinitions } from '../starrocks/backup/definitions.ts';
 import {
   type Backup,
@@ -16,10 +17,10 @@ import {
   type Missing,
   OBJECTS,
 } from '../starrocks/backup/manifest.ts';
-import { isProofDatabase } from '../starrocks/backup/proof-database.ts';
-import type { Database } from '../starrocks/backup/snapshot-job.ts';
-import { DATABASES, OWN_DATABASE } from '../starrocks/replicas.ts';
+import { BackupNote, forget, type Unfinished } from '../starrocks/backup/unfinished.ts';
+import { readTask, type Task } from './backup-task.ts';
 import { BucketRun, type Means, prepareForAll, timeText } from './bucket-run.ts';
+import { interruptedBackup } from './interrupted-backup.ts';
 import { lookAfterBackups } from './look-after-backups.ts';
 import { beginMetadata } from './metadata.ts';
 import { concludeBackup, freeName } from './new-backup.ts';
@@ -28,8 +29,8 @@ import { saveDefinitions } from './save-definitions.ts';
 import { snapshotCluster } from './snapshot-cluster.ts';
 
 /**
- * Copies all databases into the bucket of cluster.yaml, with the statements for what StarRocks leaves out and the
- * metadata of the FEs. The manifest comes last, so an interrupted run leaves no backup; the next one goes on with its snapshots.
+ * Copies the databases into the bucket of cluster.yaml, with what StarRocks leaves out and the metadata of the FEs. The
+ * manifest comes last, so an interrupted run leaves no backup; the next one completes it.
  * @throws DeployError for a problem that a person must fix first
  */
 export const backUp = async (...asked: Parameters<typeof prepare>): Promise<RunReport> =>
@@ -41,92 +42,155 @@ export function runBackup(options: RunOptions, means?: Means): Promise<RunReport
   return run.report(carryOut(run), INTERRUPTED);
 }
 
+/** A backup that an earlier run has begun stands for a new one if it is not older. */
+const FRESH_MS = 12 * 3_600_000;
+/** A run that has completed one backup stays so long for a second. GitHub ends the job of the workflow after 350 minutes. */
+const STAY_MS = 5 * 3_600_000;
+
 async function carryOut(run: BucketRun): Promise<void> {
-  const { options, connected, notes } = run;
-  const { bucket, sql, settings } = connected;
+  const { options, connected } = run;
   await run.observe();
   if (options.desired.cluster.shared_data !== undefined) return snapshotCluster(run);
-  const databases = await databasesOf(sql);
-  const before = await run.backups();
-  const mustProve = databases.length > 0 && needsProof(options, goodBackups(before), run.started);
+  const task = await readTask(run);
+  if (task.others.length > 0) run.advice.push(`The backup leaves out ${someNames(task.others, 5)}, as chosen.`);
+  const mustProve = await plan(run, task);
+  run.headline = `a backup would copy ${countOf(task.databases.length, task)} to ${connected.settings.location}`;
+  if (options.dryRun) return;
+
+  const repository = await run.openRepository();
+  await removeLeft(run);
+  const earlier = await interruptedBackup(run, task, repository);
+  const copies = await complete(run, await begin(run, task, repository, earlier), mustProve);
+  if (earlier !== null) {
+    const moment = timeText(begunIn(earlier).toISOString());
+    if (copies.size > 0) run.notes.push(`This run completed the backup ${earlier.name}, which is as of ${moment}.`);
+    if (await isOutdated(run, earlier, task, copies)) await backUpAgain(run, repository);
+  }
+  run.doing(null);
+}
+
+/** @returns whether the backup is to prove itself */
+async function plan(run: BucketRun, { databases, chosen }: Task): Promise<boolean> {
+  const before = goodBackups(await run.backups()).filter(one => covers(one.chosen, chosen));
+  const mustProve = databases.length > 0 && needsProof(run.options, before, run.started);
   run.plan([
     ...databases.map(({ name }) => ({ title: `back up ${name}`, reason: 'it has data' })),
     METADATA,
     ...(mustProve ? [PROOF] : []),
   ]);
-  run.headline = `a backup would copy ${plural(databases.length, 'database')} to ${settings.location}`;
-  if (options.dryRun) return;
+  return mustProve;
+}
 
-  const repository = await run.openRepository();
-  await removeLeft(run);
-  const name = await freeName(run, run.started);
+const countOf = (databases: number, { chosen }: Task): string =>
+  plural(databases, chosen === undefined ? 'database' : 'chosen database');
+
+/** A backup on its way. */
+interface Work {
+  readonly task: Task;
+  readonly repository: string;
+  readonly note: BackupNote;
+  readonly copier: Copier;
+  readonly saveMetadata: Awaited<ReturnType<typeof beginMetadata>>;
+}
+
+/** @param earlier it keeps its name and its definitions, which are of the moment of its snapshots */
+async function begin(run: BucketRun, task: Task, repository: string, earlier: Unfinished | null): Promise<Work> {
+  const { connected, options, pace } = run;
+  const { bucket, sql } = connected;
+  const name = earlier?.name ?? (await freeName(run, new Date()));
+  const note = await BackupNote.take(
+    bucket,
+    earlier ?? { name, cluster_id: run.clusterId, chosen: task.chosen, snapshots: {} },
+  );
   const saveMetadata = await beginMetadata(run, name);
-  await saveDefinitions(run, name);
-  const definitions = await readDefinitions(sql);
-  notes.push(...definitions.untold);
-  await bucket.write(`${name}/${OBJECTS.definitions}`, definitions.sql);
+  if (earlier === null) {
+    await saveDefinitions(run, name);
+    const definitions = await readDefinitions(sql);
+    run.notes.push(...definitions.untold);
+    await bucket.write(`${name}/${OBJECTS.definitions}`, definitions.sql);
+  }
+  const copier = new Copier(task.databases, note, {
+    ...{ sql, bucket, repository, pace, signal: options.signal },
+    doing: what => run.doing(what),
+    underLock: work => run.underLock(work),
+  });
+  return { task, repository, note, copier, saveMetadata };
+}
 
-  const listed = new Set(before.flatMap(one => Object.values(one.databases).map(({ snapshot }) => snapshot)));
-  const copies = await copyAll(run, databases, { repository, listed });
+type Copies = ReadonlyMap<string, Copy>;
+
+async function complete(run: BucketRun, work: Work, mustProve: boolean): Promise<Copies> {
+  const { task, note } = work;
+  const { copies, missing } = await copyAll(run, work);
+  await note.checkOwner();
   // Where nothing could be copied, a manifest would look like a backup.
-  if (copies.size === 0 && databases.length > 0) return lookAfterBackups(run);
+  const backup = copies.size === 0 && missing.length > 0 ? null : await conclude(run, work, copies, missing);
+  await forget(run.connected.bucket, note);
+  if (backup !== null) {
+    const tables = [...copies.values()].flatMap(one => one.tables);
+    const done = `${countOf(copies.size, task)} with ${plural(tables.length, 'table')}`;
+    run.headline = `backed up ${done} to ${run.connected.settings.location}, as ${backup.name}`;
+    if (missing.length > 0 || backup.metadata === undefined)
+      run.notes.push(`The backup ${backup.name} has the rest: ${done}.`);
+    if (mustProve) await run.each([backup], 'E_BACKUP', one => proveNew(run, one));
+  }
+  await lookAfterBackups(run);
+  return copies;
+}
+
+async function copyAll(run: BucketRun, { task, copier }: Work): Promise<{ copies: Copies; missing: Missing[] }> {
+  const copies = new Map<string, Copy>();
+  await run.each(task.databases, 'E_BACKUP', async database => {
+    const copy = await copier.copyOf(database);
+    copies.set(database.name, copy);
+    run.problems.push(...copy.missing.map(withoutTable));
+    return `${plural(copy.tables.length, 'table')} as of ${timeText(copy.as_of)}`;
+  });
+  const hint = 'Correct `backup.databases` in cluster.yaml.';
+  run.problems.push(...task.absent.map(name => notCopied({ name }, 'the cluster has none of this name', hint).problem));
+  const missing = [...task.databases.map(({ name }) => name), ...task.absent].flatMap(name => {
+    const why = run.problems.findLast(({ step }) => step === `back up ${name}`)?.message ?? '';
+    return copies.get(name)?.missing ?? [{ what: name, why }];
+  });
+  return { copies, missing };
+}
+
+async function conclude(run: BucketRun, work: Work, copies: Copies, missing: readonly Missing[]): Promise<Backup> {
+  const { task, repository, note, saveMetadata } = work;
   let saved: Pick<Manifest, 'metadata'> = {};
   await run.each([METADATA], 'E_METADATA', async () => {
     const metadata = await saveMetadata();
     saved = { metadata };
     return `image ${metadata.image} of ${metadata.host}, encrypted`;
   });
-  const missing = missingFrom(databases, copies, run.problems);
-  const manifest = await concludeBackup(run, { name, repository, missing, ...saved }, copies);
-  const tables = [...copies.values()].flatMap(one => one.tables);
-  const done = `${plural(copies.size, 'database')} with ${plural(tables.length, 'table')}`;
-  run.headline = `backed up ${done} to ${settings.location}, as ${name}`;
-  if (run.problems.length > 0) notes.push(`The backup ${name} has the rest: ${done}.`);
-  if (mustProve) await run.each([manifest], 'E_BACKUP', one => proveNew(run, one));
-  await lookAfterBackups(run);
-  run.doing(null);
+  const { chosen } = task;
+  return concludeBackup(run, { name: note.name, repository, missing, ...saved, ...(chosen && { chosen }) }, copies);
 }
 
-/** Returns all databases with data. */
-async function databasesOf(sql: ClusterSql): Promise<Database[]> {
-  const found: Database[] = [];
-  for (const { DbId: id = '', DbName: name = '' } of await sql.query(DATABASES)) {
-    if (name !== OWN_DATABASE && !isProofDatabase(name) && (await tablesOf(sql, { name, id })).length > 0)
-      found.push({ name, id });
+/** Whether somebody who asks for a backup now needs a newer one than this. */
+async function isOutdated(run: BucketRun, earlier: Unfinished, { databases }: Task, copies: Copies): Promise<boolean> {
+  if (run.started.getTime() - begunIn(earlier).getTime() > FRESH_MS) return true;
+  for (const database of databases) {
+    const copy = copies.get(database.name);
+    if (copy?.resumed !== true) continue;
+    const isKnown = (table: string): boolean =>
+      copy.tables.includes(table) || copy.missing.some(({ what }) => what === `${database.name}.${table}`);
+    if (!(await tablesOf(run.connected.sql, database)).every(isKnown)) return true;
   }
-  return found;
+  return false;
 }
 
-type Copies = ReadonlyMap<string, Copy>;
-
-async function copyAll(
-  run: BucketRun,
-  databases: readonly Database[],
-  where: { readonly repository: string; readonly listed: ReadonlySet<string> },
-): Promise<Copies> {
-  const copies = new Map<string, Copy>();
-  const { connected, options, pace } = run;
-  const copying = {
-    ...{ ...where, sql: connected.sql, signal: options.signal, pace },
-    doing: (what: string) => run.doing(what),
-    underLock: <T>(work: () => Promise<T>) => run.underLock(work),
-  };
-  await run.each(databases, 'E_BACKUP', async database => {
-    const copy = await copyDatabase(database, copying);
-    copies.set(database.name, copy);
-    run.problems.push(...copy.missing.map(withoutTable));
-    const moment = timeText(copy.as_of);
-    if (copy.resumed) run.notes.push(`${database.name} is as of ${moment}, when an interrupted run began to copy it.`);
-    return `${plural(copy.tables.length, 'table')} as of ${moment}`;
-  });
-  return copies;
+/** So a cluster whose copy outlasts a run gets a backup from each run: it completes one, and begins the next. */
+async function backUpAgain(run: BucketRun, repository: string): Promise<void> {
+  // Hours may have passed, and `observe` ends the connection of this session.
+  run.connected.sql.close();
+  await run.observe();
+  const task = await readTask(run);
+  const work = await begin(run, task, repository, null);
+  const hasEnded = await work.copier.endsBy(new Date(run.started.getTime() + STAY_MS));
+  if (hasEnded) await complete(run, work, await plan(run, task));
+  else run.notes.push(`StarRocks is copying the next backup, ${work.note.name}. The next run completes it.`);
 }
-
-const missingFrom = (databases: readonly Database[], copies: Copies, problems: readonly Problem[]): Missing[] =>
-  databases.flatMap(({ name }) => {
-    const why = problems.find(({ step }) => step === `back up ${name}`)?.message ?? '';
-    return copies.get(name)?.missing ?? [{ what: name, why }];
-  });
 
 const METADATA = { title: 'back up the metadata of the FEs', reason: 'BEs cannot read their data without it' };
 const PROOF = { title: 'prove the backup', reason: 'the last proof will be too old' };
@@ -155,5 +219,5 @@ const withoutTable = ({ what, why }: Missing): Problem =>
     code: 'E_BACKUP',
     step: 'backup',
     message: `The table ${what} is not in the backup: ${why}.`,
-    hint: 'Fix that, and run the backup again.',
+    hint: hintFor(why),
   });

@@ -1,3 +1,4 @@
+import { escape as quoted } from 'mysql2';
 import { DeployError } from '../../error.ts';
 import { sqlName } from '../quoting.ts';
 import { dataTables, tablesStatement } from '../replicas.ts';
@@ -6,6 +7,7 @@ import { SqlFailure } from '../sql-failure.ts';
 import { clause } from '../sql-reader.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 import type { Missing } from './manifest.ts';
+import type { RowCounts } from './row-counts.ts';
 import { backupStatement, type Database, namedIn, snapshotName } from './snapshot-job.ts';
 
 interface Repository {
@@ -19,8 +21,8 @@ export interface Begun {
   /** The tables that the database had then. */
   readonly tables: readonly string[];
   readonly missing: readonly Missing[];
-  /** An interrupted run has begun it. */
-  readonly resumed: boolean;
+  /** As they were right after the snapshot was taken; absent before. */
+  readonly rows?: RowCounts;
 }
 
 /** Returns the last backup job of a database; undefined if StarRocks remembers none. */
@@ -33,12 +35,45 @@ export const tablesOf = async (sql: ClusterSql, { name, id }: Database): Promise
     .filter(({ materialized }) => !materialized)
     .map(({ table }) => table);
 
-/** Makes StarRocks begin a snapshot of the database. Leaves out tables that StarRocks cannot back up. */
-export async function beginSnapshot(database: Database, to: Repository): Promise<Begun> {
-  const tables = await tablesOf(to.sql, database);
-  const whole = await submit(database, null, to);
-  if (!(whole instanceof SqlFailure)) return { snapshot: whole, tables, missing: [], resumed: false };
-  return beginPart(database, tables, whole, to);
+/** Returns what RESTORE needs beside the name; null if the snapshot is not whole in the bucket. */
+export async function timestampOf(snapshot: string, { sql, repository }: Repository): Promise<string | null> {
+  const [row = {}] = await sql.query(`SHOW SNAPSHOT ON ${sqlName(repository)} WHERE SNAPSHOT = ${quoted(snapshot)}`);
+  const { Timestamp: timestamp = '', Status: status } = row;
+  return status === 'OK' && /\d/.test(timestamp) ? (timestamp.split('\n').at(-1) ?? null) : null;
+}
+
+/** Tables that a snapshot must not hold. */
+export interface LeftOut {
+  readonly tables: readonly string[];
+  readonly why: string;
+}
+
+/**
+ * Makes StarRocks begin a snapshot of the database. Leaves out tables that StarRocks cannot back up.
+ * @param without if given, the snapshot holds only the other tables, and no view
+ * @throws DeployError E_BACKUP if no table is left
+ */
+export async function beginSnapshot(database: Database, to: Repository, without: LeftOut | null): Promise<Begun> {
+  const all = await tablesOf(to.sql, database);
+  // Of tables whose names differ only in their case, StarRocks takes one unless it is given all names.
+  const hasTwins = new Set(all.map(name => name.toLowerCase())).size < all.length;
+  const missing: Missing[] = [];
+  let tables = all;
+  // One table that StarRocks cannot back up makes it refuse the whole database.
+  for (let bad = without; ; ) {
+    if (bad !== null) {
+      const { tables: names, why } = bad;
+      missing.push(...names.map(table => ({ what: `${database.name}.${table}`, why })));
+      tables = tables.filter(table => !names.includes(table));
+      if (tables.length === 0) throw notCopied(database, why);
+    }
+    const isWhole = bad === null && !hasTwins;
+    const answer = await submit(database, isWhole ? null : tables, to);
+    if (!(answer instanceof SqlFailure)) return { snapshot: answer, tables, missing };
+    bad = { tables: await refused(database.name, tables, answer.message, to.sql), why: clause(answer.message) };
+    // Views and external tables hold no data, and may be the reason.
+    if (bad.tables.length === 0 && !isWhole) throw notCopied(database, bad.why);
+  }
 }
 
 /** @returns the snapshot's name, or why StarRocks refuses it */
@@ -60,28 +95,6 @@ async function submit(
   }
 }
 
-/** One table that StarRocks cannot back up makes it refuse the whole database. */
-async function beginPart(
-  database: Database,
-  all: readonly string[],
-  refusal: SqlFailure,
-  to: Repository,
-): Promise<Begun> {
-  const missing: Missing[] = [];
-  let tables = all;
-  for (let why = refusal; ; ) {
-    const bad = await refused(database.name, tables, why.message, to.sql);
-    // Views and external tables hold no data, and may be the reason.
-    if (bad.length === 0 && why !== refusal) throw notCopied(database, clause(why.message));
-    missing.push(...bad.map(table => ({ what: `${database.name}.${table}`, why: clause(why.message) })));
-    tables = tables.filter(table => !bad.includes(table));
-    if (tables.length === 0) throw notCopied(database, clause(why.message));
-    const answer = await submit(database, tables, to);
-    if (!(answer instanceof SqlFailure)) return { snapshot: answer, tables, missing, resumed: false };
-    why = answer;
-  }
-}
-
 async function refused(name: string, tables: readonly string[], why: string, sql: ClusterSql): Promise<string[]> {
   // This refusal names no table.
   if (!/temp(orary)? partition/i.test(why)) return namedIn(why, tables);
@@ -93,10 +106,19 @@ async function refused(name: string, tables: readonly string[], why: string, sql
 }
 
 /** This database alone cannot be copied. */
-export const notCopied = ({ name }: Pick<Database, 'name'>, why: string): DeployError =>
+export const notCopied = ({ name }: Pick<Database, 'name'>, why: string, hint = hintFor(why)): DeployError =>
   new DeployError({
     code: 'E_BACKUP',
     step: `back up ${name}`,
     message: `The database ${name} is not in the backup: ${why}.`,
-    hint: 'Fix that, and run the backup again.',
+    hint,
   });
+
+/** Why a table is missing whose name, or that of a partition or rollup, has a character beyond ASCII. */
+export const NO_UTF_8 = 'the leader does not run with UTF-8, and would spoil its names';
+
+/** Says what to do about something that a backup lacks for this reason. */
+export const hintFor = (why: string): string =>
+  why === NO_UTF_8
+    ? 'FEs take over UTF-8 at their next restart. Deploy, run `npm run repair -- restart`, and back up again.'
+    : 'Fix that, and run the backup again.';

@@ -6,6 +6,7 @@ export interface Sample {
   readonly table: string;
   /** Its name; null if it is the whole table. */
   readonly partition: string | null;
+  /** Of one replica. */
   readonly bytes: number;
   /** Nobody has written to the original since the backup, so that the values can be compared too. */
   readonly unchanged: boolean;

@@ -1,4 +1,4 @@
-import type { Partition } from './partitions.ts';
+import { type Partition, SHADOW } from './partitions.ts';
 import type { RowCounts } from './row-counts.ts';
 
 type Counts = RowCounts[string];
@@ -15,7 +15,7 @@ export interface Compared {
 }
 
 /**
- * Compares a table that came back with the backup. Before 4.2, a restore succeeds also if files are missing in the bucket.
+ * Compares a table that came back with the backup. A partition that the backup has no count of is `unknown`.
  * @param before from the backup
  * @param now the partitions of the restored table, and those that could be counted
  */
@@ -28,18 +28,22 @@ export function compareRows(
   },
 ): Compared {
   const { partitions } = now;
+  const counts = new Map(Object.entries(now.rows));
   const lost: string[] = [];
+  const uncompared = new Set(partitions?.keys());
   let equal = 0;
   let sum = 0;
   for (const [partition, [version, rows]] of Object.entries(before)) {
+    if (partition === SHADOW) continue;
     // The partition of a table without partitions has the name of the table.
     const own = partition === name && partitions?.has(now.name) ? now.name : partition;
     const there = partitions?.get(own);
-    const counted = now.rows[own];
+    const counted = counts.get(own);
+    uncompared.delete(own);
     if (partitions !== undefined && there === undefined) lost.push(`partition ${partition} is missing`);
-    else if (there?.version !== version || counted === undefined) continue;
+    else if (there?.version !== version || counted === undefined) uncompared.add(own);
     else if (counted[1] === rows) [equal, sum] = [equal + 1, sum + rows];
     else lost.push(`partition ${partition} has ${counted[1]} of ${rows} rows`);
   }
-  return { equal, rows: sum, unknown: Object.keys(before).length - equal - lost.length, lost };
+  return { equal, rows: sum, unknown: uncompared.size, lost };
 }

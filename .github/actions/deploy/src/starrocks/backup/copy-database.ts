@@ -1,25 +1,39 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { escape as quoted } from 'mysql2';
 import { DeployError, type Problem } from '../../error.ts';
+import { span } from '../../verify/time-span.ts';
+import { isRunning } from '../backup-jobs.ts';
 import { sqlName } from '../quoting.ts';
+import type { SqlRow } from '../rows.ts';
 import { SqlFailure } from '../sql-failure.ts';
 import { clause } from '../sql-reader.ts';
-import { type Begun, beginSnapshot, lastRow, notCopied, tablesOf } from './begin-snapshot.ts';
+import type { BackupBucket } from './backup-bucket.ts';
+import {
+  type Begun,
+  beginSnapshot,
+  type LeftOut,
+  lastRow,
+  NO_UTF_8,
+  notCopied,
+  timestampOf,
+} from './begin-snapshot.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 import type { CopiedDatabase, Missing } from './manifest.ts';
-import { countRows, type RowCounts } from './row-counts.ts';
-import { begunAt, type Database, lastJob, progressOf, signOfLife, tablesIn } from './snapshot-job.ts';
+import { countRows, type RowCounts, unchanged } from './row-counts.ts';
+import { readSnapshotInfo, spoiltTables, versionsIn } from './snapshot-info.ts';
+import { begunAt, type Database, progressOf, signOfLife } from './snapshot-job.ts';
 
 export interface Copying {
   readonly sql: ClusterSql;
   readonly repository: string;
-  /** Snapshots of complete backups. */
-  readonly listed: ReadonlySet<string>;
   /** Runs while no deploy does. */
   readonly underLock: <T>(work: () => Promise<T>) => Promise<T>;
   readonly doing: (what: string) => void;
   readonly signal: AbortSignal;
   readonly pace: Pace;
+}
+
+export interface ToBucket extends Copying {
+  readonly bucket: BackupBucket;
 }
 
 export interface Pace {
@@ -29,106 +43,178 @@ export interface Pace {
 }
 
 export interface Copy extends CopiedDatabase {
+  /** Of the partitions that were counted as the snapshot has them. */
   readonly rows: RowCounts;
   readonly missing: readonly Missing[];
   /** An interrupted run has begun it. */
   readonly resumed: boolean;
 }
 
+/** Why a database is not copied. */
+interface Failure {
+  readonly error: DeployError;
+  /** What the BEs say, if they could not write to the bucket. */
+  readonly upload?: string;
+}
+
 const TRIES = 2;
+/** Work of the BEs that shows no error gets this many times `stillMs`. The leader needs seconds for its own steps. */
+const WORK_TIMES = 6;
 
 /**
- * Copies one database into the bucket. Goes on with the snapshot of an interrupted run, and tries once more if StarRocks
- * gives one up, for example because another FE leads now.
- * @throws DeployError E_BACKUP if this database alone cannot be copied; with any other code, no other one can
+ * The way of one database into the bucket. Goes on with the snapshot of an interrupted run, and tries once more if
+ * StarRocks gives one up, for example because another FE leads now.
  */
-export async function copyDatabase(database: Database, copying: Copying): Promise<Copy> {
-  try {
-    return await copied(database, copying);
-  } catch (error) {
-    // Somebody may have dropped it meanwhile.
-    const isOfDatabase = error instanceof SqlFailure && /^(refused|does-not-exist)$/.test(error.fault);
-    throw isOfDatabase ? notCopied(database, clause(error.message)) : error;
+export class DatabaseCopy {
+  readonly database: Database;
+  /** null while no snapshot is on its way. */
+  begun: Begun | null;
+  /** null before the end. */
+  end: Copy | Failure | null = null;
+  /** For a person. */
+  doing = 'beginning';
+  /** That of a task which StarRocks repeats. */
+  error: string | null = null;
+  /** It needs a snapshot, and no other job is in the way. */
+  isDue = false;
+  readonly #to: ToBucket;
+  #row: SqlRow | undefined;
+  #tries = 0;
+  #without: LeftOut | null = null;
+
+  /** @param begun by an interrupted run */
+  constructor(database: Database, begun: Begun | null, to: ToBucket) {
+    this.database = database;
+    this.begun = begun;
+    this.#to = to;
   }
-}
 
-async function copied(database: Database, copying: Copying): Promise<Copy> {
-  let begun = await fromBefore(database, copying);
-  for (let tries = 0; ; ) {
-    if (begun === null) {
-      copying.doing(`beginning with ${database.name}`);
-      begun = await copying.underLock(() => beginSnapshot(database, copying));
-      tries++;
-    }
-    const { snapshot, resumed, missing } = begun;
-    const end = await ended(database, begun, copying);
-    if (end.why === null) {
-      const { timestamp, tables, rows } = end;
-      const as_of = (begunAt(snapshot) ?? new Date()).toISOString();
-      return { snapshot, timestamp, as_of, tables, rows, missing, resumed };
-    }
-    if (tries === TRIES) throw notCopied(database, end.why);
-    begun = null;
+  /** Changes while the job makes progress. */
+  get signOfLife(): string {
+    return `${this.#row?.['SnapshotName']} ${signOfLife(this.#row ?? {})}`;
   }
-}
 
-/** Returns the snapshot of an interrupted run. Waits for a backup that somebody else makes. */
-async function fromBefore(database: Database, copying: Copying): Promise<Begun | null> {
-  const { sql, listed, doing, pace, signal } = copying;
-  for (;;) {
-    const row = await lastRow(sql, database);
-    const means = lastJob(row, { listed, now: new Date() });
-    const snapshot = row?.['SnapshotName'] ?? '';
-    if (means === 'mine') return { snapshot, tables: await tablesOf(sql, database), missing: [], resumed: true };
-    if (means === 'none') return null;
-    doing(`waiting until the backup ${snapshot} of ${database.name} has ended`);
-    await pause(pace, signal, INTERRUPTED);
+  get isUploading(): boolean {
+    return this.end === null && this.doing === 'uploading';
   }
-}
 
-type End =
-  | (Pick<Copy, 'timestamp' | 'tables' | 'rows'> & { readonly why: null })
-  /** Why this snapshot is no copy. */
-  | { readonly why: string };
+  /** Reads the row of the last job. */
+  look(): Promise<void> {
+    return this.#alone(async () => {
+      this.#row = await lastRow(this.#to.sql, this.database);
+    });
+  }
 
-/** Waits until StarRocks has finished the snapshot, or never will. */
-async function ended(database: Database, { snapshot, tables, resumed }: Begun, copying: Copying): Promise<End> {
-  const { sql, repository, doing, signal, pace } = copying;
-  let rows: RowCounts | null = null;
-  let sign = '';
-  let since = performance.now();
-  for (;;) {
-    const row = await lastRow(sql, database);
-    if (row?.['SnapshotName'] !== snapshot) return { why: 'another backup or a restore has taken its place' };
-    const named = tablesIn(row, tables);
-    const there = named.length === 0 && !resumed ? tables : named;
-    // Tables that are newer than the snapshot would be missing, and nobody would know.
-    if (resumed && there.length < tables.length && row['State'] === 'FINISHED') return { why: 'it lacks newer tables' };
-    if (signOfLife(row) !== sign) [sign, since] = [signOfLife(row), performance.now()];
-    const now = progressOf(row, performance.now() - since >= pace.stillMs);
-    if (now.kind === 'hangs') {
-      await sql.query(`CANCEL BACKUP FROM ${sqlName(database.name)}`);
-      if (row['State'] === 'UPLOADING') throw refusedUpload(now.why);
+  /** Does what that row calls for. @param stillMs for how long no job has made progress */
+  act(stillMs: number): Promise<void> {
+    return this.#alone(() => (this.begun === null ? this.#awaitTurn(stillMs) : this.#follow(this.begun, stillMs)));
+  }
+
+  begin(): Promise<void> {
+    return this.#alone(async () => {
+      this.isDue = false;
+      this.#tries++;
+      this.begun = await beginSnapshot(this.database, this.#to, this.#without);
+    });
+  }
+
+  /** A fault of this database alone ends its copy, and no other. */
+  async #alone(work: () => Promise<void>): Promise<void> {
+    if (this.end !== null) return;
+    try {
+      await work();
+    } catch (error) {
+      // Somebody may have dropped it meanwhile.
+      if (error instanceof SqlFailure && /^(refused|does-not-exist)$/.test(error.fault))
+        this.end = { error: notCopied(this.database, clause(error.message)) };
+      else if (error instanceof DeployError && error.problem.code === 'E_BACKUP') this.end = { error };
+      else throw error;
     }
-    if (now.kind === 'hangs' || now.kind === 'cancelled') return { why: now.why };
+  }
+
+  /** StarRocks runs one job of a database at a time. */
+  async #awaitTurn(stillMs: number): Promise<void> {
+    const row = this.#row;
+    this.isDue = row === undefined || !isRunning(row);
+    if (row === undefined || this.isDue) return;
+    const { SnapshotName: other = '', State: state } = row;
+    this.doing = `waiting until the backup ${other} has ended`;
+    const why = this.#overdue(row, stillMs);
+    if (why === null) return;
+    // Metadata from a backup holds the job of that backup, which never moves again.
+    if (state === 'PENDING' && begunAt(other) !== null) return this.#cancel();
+    const hint = `If nobody needs it, run \`CANCEL BACKUP FROM ${this.database.name}\`, and back up again.`;
+    throw notCopied(this.database, `the backup ${other} is in the way, and ${why}`, hint);
+  }
+
+  async #follow(begun: Begun, stillMs: number): Promise<void> {
+    const row = this.#row;
+    const now = row?.['SnapshotName'] === begun.snapshot ? progressOf(row, stillMs >= this.#to.pace.stillMs) : null;
+    // StarRocks remembers only the last job of a database, so the bucket may have the snapshot all the same.
+    if (row === undefined || now === null)
+      return this.#finish(begun, 'another backup or a restore has taken its place');
+    if (now.kind === 'finished') return this.#finish(begun, 'the bucket does not have it');
+    if (now.kind === 'cancelled') return this.#again(now.why);
+    if (now.kind !== 'running') return this.#giveUp(now.why, row);
+    const overdue = this.#overdue(row, stillMs);
+    if (overdue !== null) {
+      await this.#cancel();
+      return this.#again(overdue);
+    }
+    [this.doing, this.error] = [now.doing, now.error];
     // From here on, the snapshot is complete, and only the bucket lacks it.
-    if (!/^(PENDING|SNAPSHOTING)$/.test(row['State'] ?? '')) rows ??= await countRows(sql, database.name, there);
-    if (now.kind === 'running') doing(`backing up ${database.name}: ${now.doing}`);
-    else {
-      const timestamp = await timestampOf(sql, repository, snapshot);
-      return timestamp === null
-        ? { why: 'the bucket does not have it' }
-        : { why: null, timestamp, tables: there, rows: rows ?? {} };
-    }
-    await pause(pace, signal, INTERRUPTED);
+    if (!/^(PENDING|SNAPSHOTING)$/.test(row['State'] ?? '')) await this.#counted(begun);
   }
-}
 
-/** Returns what RESTORE needs beside the name; null if the snapshot is not whole in the bucket. */
-async function timestampOf(sql: ClusterSql, repository: string, snapshot: string): Promise<string | null> {
-  const [row = {}] = await sql.query(`SHOW SNAPSHOT ON ${sqlName(repository)} WHERE SNAPSHOT = ${quoted(snapshot)}`);
-  const { Timestamp: timestamp = '', Status: status } = row;
-  return status === 'OK' && /\d/.test(timestamp) ? (timestamp.split('\n').at(-1) ?? null) : null;
+  /** Returns why a job will not end although it shows no error; null if it may. */
+  #overdue({ State: state = '' }: SqlRow, stillMs: number): string | null {
+    const limitMs = (/^(SNAPSHOTING|UPLOADING)$/.test(state) ? WORK_TIMES : 1) * this.#to.pace.stillMs;
+    return stillMs < limitMs ? null : `it has stayed in ${state} without progress for ${span(limitMs / 1000)}`;
+  }
+
+  async #giveUp(why: string, { State: state }: SqlRow): Promise<void> {
+    await this.#cancel();
+    if (state !== 'UPLOADING') return this.#again(why);
+    this.end = { error: notCopied(this.database, why, BUCKET_HINT), upload: why };
+  }
+
+  async #cancel(): Promise<void> {
+    await this.#to.sql.query(`CANCEL BACKUP FROM ${sqlName(this.database.name)}`);
+  }
+
+  #again(why: string): void {
+    if (this.#tries >= TRIES) throw notCopied(this.database, why);
+    [this.begun, this.doing, this.error] = [null, 'beginning again', null];
+  }
+
+  async #counted(begun: Begun): Promise<RowCounts> {
+    if (begun.rows !== undefined) return begun.rows;
+    const rows = await countRows(this.#to.sql, this.database.name, begun.tables);
+    this.begun = { ...begun, rows };
+    return rows;
+  }
+
+  /** Only the snapshot itself tells which tables and versions it holds. @param absent the reason if it is not there */
+  async #finish(begun: Begun, absent: string): Promise<void> {
+    const { snapshot } = begun;
+    const timestamp = await timestampOf(snapshot, this.#to);
+    const info = timestamp === null ? null : await readSnapshotInfo(this.#to.bucket, snapshot);
+    if (timestamp === null || info === null) return this.#again(absent);
+    const spoilt = spoiltTables(info, begun.tables);
+    if (spoilt !== null) {
+      this.#without = { tables: [...(this.#without?.tables ?? []), ...spoilt], why: NO_UTF_8 };
+      return this.#again(NO_UTF_8);
+    }
+    const versions = versionsIn(info);
+    const absentees = begun.tables.filter(table => !versions.has(table));
+    const why = 'StarRocks has left it out of the snapshot';
+    this.end = {
+      ...{ snapshot, timestamp, as_of: (begunAt(snapshot) ?? new Date()).toISOString(), resumed: this.#tries === 0 },
+      tables: begun.tables.filter(table => versions.has(table)),
+      rows: unchanged(await this.#counted(begun), versions),
+      missing: [...begun.missing, ...absentees.map(table => ({ what: `${this.database.name}.${table}`, why }))],
+    };
+  }
 }
 
 /** @throws DeployError as soon as the run is cancelled; StarRocks goes on */
@@ -140,14 +226,9 @@ export async function pause({ pollMs }: Pace, signal: AbortSignal, interrupted: 
 export const INTERRUPTED = {
   code: 'E_CANCELLED',
   step: 'backup',
-  message: 'The backup was interrupted, so the bucket holds no new one.',
-  hint: 'Run it again: it goes on with what StarRocks has copied. To stop StarRocks too, run `CANCEL BACKUP FROM` with the name of the database.',
+  message: 'The run was interrupted before its backup was complete.',
+  hint: 'StarRocks goes on copying, and the next run completes the backup. To stop StarRocks too, run `CANCEL BACKUP FROM` with the name of each database.',
 } as const;
 
-const refusedUpload = (why: string): DeployError =>
-  new DeployError({
-    code: 'E_STORAGE',
-    step: 'backup',
-    message: `StarRocks cannot write to the bucket: ${why}.`,
-    hint: 'Check that every machine with a BE reaches the bucket, and that the keys under `backup.secrets` may write there.',
-  });
+export const BUCKET_HINT =
+  'Check that every machine with a BE reaches the bucket, and that the keys under `backup.secrets` may write there.';

@@ -2,35 +2,67 @@ import { escape as quoted } from 'mysql2';
 import { bytes } from '../../world/gates.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 
-export interface Partition {
+/** Tells one state of the rows of a partition from every other. */
+export interface Version {
   /** Each load makes a new one; the first is 1. */
   readonly version: number;
   /** INSERT OVERWRITE and TRUNCATE put a new partition in the place of the old one, whose version may be the same. */
   readonly ids: string;
-  /** As the BEs have reported it in the last minute. */
+}
+
+export interface Partition extends Version {
+  /** Of one replica, as the BEs have reported it: 0 for some minutes after the first load. */
   readonly bytes: number;
 }
 
 /** By table and name. */
 export type Partitions = ReadonlyMap<string, ReadonlyMap<string, Partition>>;
 
-/** Returns the partitions of a database; none if StarRocks does not tell. */
+/** A table with partitions by an expression has this one too, which never holds a row. */
+export const SHADOW = '$shadow_automatic_partition';
+
+interface Part {
+  readonly id: number;
+  readonly version: number;
+}
+
+/** Returns the version of a partition from those of its parts: one that grows gets several. */
+export const joined = (parts: readonly Part[]): Version => ({
+  version: parts.reduce((sum, { version }) => sum + version - 1, 1),
+  ids: parts
+    .map(({ id }) => id)
+    .toSorted((a, b) => a - b)
+    .join(' '),
+});
+
+/** Returns the partitions of a database, without temporary ones; none if StarRocks does not tell. */
 export async function readPartitions(sql: ClusterSql, database: string): Promise<Partitions> {
   const rows = await sql.ask(
-    `SELECT TABLE_NAME, PARTITION_NAME, PARTITION_ID, VISIBLE_VERSION, DATA_SIZE FROM information_schema.partitions_meta WHERE DB_NAME = ${quoted(database)} ORDER BY PARTITION_ID`,
+    `SELECT TABLE_NAME, PARTITION_NAME, PARTITION_ID, VISIBLE_VERSION, DATA_SIZE, REPLICATION_NUM, IS_TEMP FROM information_schema.partitions_meta WHERE DB_NAME = ${quoted(database)} ORDER BY PARTITION_ID`,
   );
-  const found = new Map<string, Map<string, Partition>>();
+  const found = new Map<string, Map<string, (Part & Pick<Partition, 'bytes'>)[]>>();
   for (const row of rows ?? []) {
-    const { TABLE_NAME: table = '', PARTITION_NAME: name = '', PARTITION_ID: id = '', DATA_SIZE: size = '' } = row;
-    const partitions = found.get(table) ?? new Map<string, Partition>();
-    // A partition that grows has several rows.
-    const before = partitions.get(name);
-    partitions.set(name, {
-      version: (before?.version ?? 1) + Number(row['VISIBLE_VERSION']) - 1,
-      ids: before === undefined ? id : `${before.ids} ${id}`,
-      bytes: (before?.bytes ?? 0) + (bytes(size.toUpperCase()) ?? 0),
-    });
-    found.set(table, partitions);
+    const { TABLE_NAME: table = '', PARTITION_NAME: name = '', DATA_SIZE: size = '' } = row;
+    if (row['IS_TEMP'] === '1' || name === SHADOW) continue;
+    const partitions = found.get(table) ?? new Map();
+    const part = {
+      ...{ id: Number(row['PARTITION_ID']), version: Number(row['VISIBLE_VERSION']) },
+      bytes: bytesIn(size) / (Number(row['REPLICATION_NUM']) || 1),
+    };
+    found.set(table, partitions.set(name, [...(partitions.get(name) ?? []), part]));
   }
-  return found;
+  return new Map(
+    [...found].map(([table, partitions]) => [
+      table,
+      new Map(
+        [...partitions].map(([name, parts]) => [
+          name,
+          { ...joined(parts), bytes: parts.reduce((sum, part) => sum + part.bytes, 0) },
+        ]),
+      ),
+    ]),
+  );
 }
+
+/** 4.1 shows a plain number, and 3.5 one with a unit. */
+const bytesIn = (size: string): number => (/^\d+$/.test(size) ? Number(size) : (bytes(size.toUpperCase()) ?? 0));

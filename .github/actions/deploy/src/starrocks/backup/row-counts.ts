@@ -1,6 +1,6 @@
 import { sqlName } from '../quoting.ts';
 import type { ClusterSql } from './cluster-sql.ts';
-import { type Partition, type Partitions, readPartitions } from './partitions.ts';
+import { readPartitions, type Version } from './partitions.ts';
 
 /** The version of a partition's data, how many rows it has, and what tells it from a later one of the same name. */
 export type Counted = readonly [version: number, rows: number, ids?: string];
@@ -21,12 +21,13 @@ const PATIENCE = 3;
  */
 export async function countRows(sql: ClusterSql, name: string, tables: readonly string[]): Promise<RowCounts> {
   const before = await readPartitions(sql, name);
-  const counted: Record<string, Record<string, Counted>> = {};
+  const counted: (readonly [string, RowCounts[string]])[] = [];
   let silent = 0;
   for (const table of tables) {
-    const rows: Record<string, Counted> = {};
+    const rows = new Map<string, Counted>();
     const partitions = [...(before.get(table) ?? [])];
-    for (const [partition, { version, ids }] of partitions) if (version === EMPTY) rows[partition] = [version, 0, ids];
+    for (const [partition, { version, ids }] of partitions)
+      if (version === EMPTY) rows.set(partition, [version, 0, ids]);
     const written = partitions.filter(([, { version }]) => version > EMPTY);
     for (let at = 0; at < written.length && silent < PATIENCE; at += AT_ONCE) {
       const some = written.slice(at, at + AT_ONCE);
@@ -35,12 +36,12 @@ export async function countRows(sql: ClusterSql, name: string, tables: readonly 
       if (answer === null) silent++;
       for (const [index, row] of (answer ?? []).entries()) {
         const [partition, { version, ids }] = some[Number(row['part'] ?? index)] ?? ['', { version: 0, ids: '' }];
-        rows[partition] = [version, Number(row['found']), ids];
+        rows.set(partition, [version, Number(row['found']), ids]);
       }
     }
-    counted[table] = rows;
+    counted.push([table, Object.fromEntries(rows)]);
   }
-  return unchanged(counted, await readPartitions(sql, name));
+  return unchanged(Object.fromEntries(counted), await readPartitions(sql, name));
 }
 
 /** Names stay out of the answer, because they may have any character. @param partitions null for the whole table */
@@ -53,10 +54,11 @@ export const countStatement = (database: string, table: string, partitions: read
     .join(' UNION ALL ');
 
 /** Whether nobody has written to a partition since it was counted, or made another one of its name. */
-export const isUnchanged = (now: Partition | undefined, [version, , ids]: Counted): boolean =>
+export const isUnchanged = (now: Version | undefined, [version, , ids]: Counted): boolean =>
   now !== undefined && now.version === version && now.ids === ids;
 
-const unchanged = (counted: RowCounts, now: Partitions): RowCounts =>
+/** Returns the counts that hold for these partitions, by table and name. */
+export const unchanged = (counted: RowCounts, now: ReadonlyMap<string, ReadonlyMap<string, Version>>): RowCounts =>
   Object.fromEntries(
     Object.entries(counted).map(([table, rows]) => [
       table,

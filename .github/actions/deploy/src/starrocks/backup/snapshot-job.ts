@@ -1,4 +1,4 @@
-import { sqlName } from '../quoting.ts';
+import { propertyList, sqlName } from '../quoting.ts';
 import type { SqlRow } from '../rows.ts';
 
 export interface Database {
@@ -13,10 +13,7 @@ export const JOB_LIMIT_SECONDS = 3 * 86_400;
 /** Snapshots that hold only chosen tables of a database end with this. */
 const PART = '_part';
 
-/**
- * Names a snapshot after its database and the moment. StarRocks takes a name only once, also if the job fails, and the
- * next run knows by the name whether it can go on with the snapshot.
- */
+/** Names a snapshot after its database and the moment. StarRocks takes a name only once, also if the job fails. */
 export const snapshotName = (database: string, now: Date, isPart: boolean): string =>
   `${database.replaceAll(/\W/g, '_').slice(0, 40)}_${now.toISOString().replaceAll(/[-:.]/g, '')}${isPart ? PART : ''}`;
 
@@ -26,27 +23,6 @@ export function begunAt(snapshot: string): Date | null {
   if (time === null) return null;
   const [, year, month, day, hour, minute, second, ms] = time;
   return new Date(`${year}-${month}-${day}T${hour}:${minute}:${second}.${ms}Z`);
-}
-
-/** A finished snapshot of an interrupted run counts for the next one if it is not older. */
-const FRESH_MS = 12 * 3_600_000;
-
-/**
- * Tells what the last backup job of a database means for a new run. `mine`: an interrupted run began it, and its snapshot
- * is as good as a new one. `wait`: StarRocks can begin no other one before it ends. `none`: begin a new one.
- * @param job its row of SHOW BACKUP; undefined if StarRocks remembers none
- * @param listed snapshots of complete backups
- */
-export function lastJob(
-  job: SqlRow | undefined,
-  { listed, now }: { readonly listed: ReadonlySet<string>; readonly now: Date },
-): 'mine' | 'wait' | 'none' {
-  const { SnapshotName: name = '', State: state } = job ?? {};
-  const begun = begunAt(name);
-  const isWhole = begun !== null && !name.endsWith(PART) && !listed.has(name);
-  if (job === undefined || state === 'CANCELLED') return 'none';
-  if (state !== 'FINISHED') return isWhole ? 'mine' : 'wait';
-  return isWhole && now.getTime() - begun.getTime() < FRESH_MS ? 'mine' : 'none';
 }
 
 export type Progress =
@@ -99,39 +75,19 @@ export function taskErrors(job: SqlRow): string[] {
 /** `[NOT_FOUND, msg: table orders does not exist]` */
 const reasonOf = (status: string): string => /msg: (.+?)\.?\]$/s.exec(status)?.[1] ?? status;
 
-/**
- * Returns those of the tables that a job copies. Its row has `[sales.orders AS orders], [sales.items AS items]`.
- */
-export function tablesIn({ BackupObjs: objects = '' }: SqlRow, tables: readonly string[]): string[] {
-  const found = new Set<string>();
-  for (const object of objects
-    .replaceAll('`', '')
-    .replace(/ AS [^\]]*\]/g, ']')
-    .replace(/^\[|\]$/g, '')
-    .split('], [')) {
-    // A name may have dots of its own.
-    for (let rest = object; rest !== ''; rest = rest.includes('.') ? rest.slice(rest.indexOf('.') + 1) : '')
-      found.add(rest);
-  }
-  return tables.filter(table => found.has(table));
-}
-
 /** Returns the columns of a row that change while a job makes progress. */
 export const signOfLife = ({ State: state, UnfinishedTasks: tasks, Progress: progress }: SqlRow): string =>
   [state, tasks, progress].join('|');
 
 /** @param tables null for the whole database */
-export const backupStatement = (
-  {
-    database,
-    snapshot,
-    repository,
-  }: { readonly database: string; readonly snapshot: string; readonly repository: string },
+export function backupStatement(
+  { database, snapshot, repository }: Readonly<Record<'database' | 'snapshot' | 'repository', string>>,
   tables: readonly string[] | null,
-): string =>
-  `BACKUP SNAPSHOT ${sqlName(database, snapshot)} TO ${sqlName(repository)}${
-    tables === null ? '' : ` ON (${tables.map(name => sqlName(name)).join(', ')})`
-  }`;
+): string {
+  const only = tables === null ? '' : ` ON (${tables.map(name => sqlName(name)).join(', ')})`;
+  const properties = propertyList({ timeout: String(JOB_LIMIT_SECONDS) });
+  return `BACKUP SNAPSHOT ${sqlName(database, snapshot)} TO ${sqlName(repository)}${only} PROPERTIES (${properties})`;
+}
 
 /** Returns the tables that a refusal names. */
 export const namedIn = (refusal: string, tables: readonly string[]): string[] => {

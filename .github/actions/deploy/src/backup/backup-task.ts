@@ -1,0 +1,45 @@
+import { someNames } from '#compiler/diagnostics/counted.ts';
+import { DeployError } from '../error.ts';
+import { tablesOf } from '../starrocks/backup/begin-snapshot.ts';
+import type { Choice } from '../starrocks/backup/chosen-databases.ts';
+import { isProofDatabase } from '../starrocks/backup/proof-database.ts';
+import type { Database } from '../starrocks/backup/snapshot-job.ts';
+import { DATABASES, OWN_DATABASE } from '../starrocks/replicas.ts';
+import type { BucketRun } from './bucket-run.ts';
+
+/** What a run is to copy. */
+export interface Task {
+  readonly chosen: Choice;
+  /** The chosen ones that have tables with data. */
+  readonly databases: readonly Database[];
+  /** Those with data that nobody has chosen. */
+  readonly others: readonly string[];
+  /** cluster.yaml names them, and the cluster has none such. */
+  readonly absent: readonly string[];
+}
+
+/** @throws DeployError E_BACKUP if a person has named a database for this run that the cluster does not have */
+export async function readTask({ options, connected: { sql } }: BucketRun): Promise<Task> {
+  const chosen = options.databases ?? options.desired.cluster.backup?.databases;
+  const all = (await sql.query(DATABASES))
+    .map(({ DbId: id = '', DbName: name = '' }) => ({ name, id }))
+    .filter(({ name }) => name !== OWN_DATABASE && !isProofDatabase(name));
+  const withData: Database[] = [];
+  for (const database of all) if ((await tablesOf(sql, database)).length > 0) withData.push(database);
+  const names = withData.map(({ name }) => name);
+  const absent = (chosen ?? []).filter(name => !all.some(one => one.name === name));
+  if (options.databases !== undefined && absent.length > 0) {
+    throw new DeployError({
+      code: 'E_BACKUP',
+      message: `The cluster has no database ${someNames(absent, 3)}.`,
+      hint: names.length === 0 ? 'It has none with a table.' : `These have tables: ${someNames(names, 8)}.`,
+    });
+  }
+  const isChosen = (name: string): boolean => chosen?.includes(name) ?? true;
+  return {
+    chosen,
+    absent,
+    databases: withData.filter(({ name }) => isChosen(name)),
+    others: names.filter(name => !isChosen(name)),
+  };
+}

@@ -1,0 +1,39 @@
+import { lastRow, timestampOf } from '../starrocks/backup/begin-snapshot.ts';
+import { covers } from '../starrocks/backup/chosen-databases.ts';
+import { OBJECTS } from '../starrocks/backup/manifest.ts';
+import { forget, isAbandoned, type Unfinished, unfinishedBackups } from '../starrocks/backup/unfinished.ts';
+import { isRunning } from '../starrocks/backup-jobs.ts';
+import type { Task } from './backup-task.ts';
+import type { BucketRun } from './bucket-run.ts';
+
+/** Returns the backup that an interrupted run has begun for the same task, and forgets those that no run can complete. */
+export async function interruptedBackup(run: BucketRun, task: Task, repository: string): Promise<Unfinished | null> {
+  const { bucket } = run.connected;
+  for (const one of await unfinishedBackups(bucket)) {
+    const isSame =
+      one.cluster_id === run.clusterId && covers(one.chosen, task.chosen) && covers(task.chosen, one.chosen);
+    // Without a snapshot, it may be of a run that is beginning now.
+    const isCandidate = isSame && Object.keys(one.snapshots).length > 0;
+    const isOver = isAbandoned(one, run.started) || (await bucket.find(`${one.name}/${OBJECTS.manifest}`)) !== null;
+    if (isCandidate && !isOver && (await hasSnapshot(run, one, task, repository))) return one;
+    if (isCandidate || isOver) await forget(bucket, one);
+  }
+  return null;
+}
+
+/** Whether StarRocks works on one of its snapshots, or has finished one. */
+async function hasSnapshot(
+  { connected: { sql } }: BucketRun,
+  backup: Unfinished,
+  task: Task,
+  repository: string,
+): Promise<boolean> {
+  for (const [name, { snapshot }] of Object.entries(backup.snapshots)) {
+    const database = task.databases.find(one => one.name === name);
+    if (database === undefined) continue;
+    const row = await lastRow(sql, database);
+    if (row?.['SnapshotName'] === snapshot && isRunning(row)) return true;
+    if ((await timestampOf(snapshot, { sql, repository })) !== null) return true;
+  }
+  return false;
+}

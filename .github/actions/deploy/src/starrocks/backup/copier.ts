@@ -1,0 +1,106 @@
+import { plural } from '#compiler/diagnostics/counted.ts';
+import { DeployError } from '../../error.ts';
+import { BUCKET_HINT, type Copy, DatabaseCopy, INTERRUPTED, pause, type ToBucket } from './copy-database.ts';
+import type { Database } from './snapshot-job.ts';
+import type { BackupNote } from './unfinished.ts';
+import { UploadMeter } from './upload-meter.ts';
+
+/**
+ * Copies databases into the bucket, all at the same time: their snapshots are of nearly one moment, and StarRocks needs no
+ * run to finish them. The BEs take the uploads in turn, so a job counts as still only while all jobs are.
+ */
+export class Copier {
+  readonly #copies: readonly DatabaseCopy[];
+  readonly #note: BackupNote;
+  readonly #to: ToBucket;
+  readonly #meter: UploadMeter;
+  #sign = '';
+  #since = performance.now();
+
+  constructor(databases: readonly Database[], note: BackupNote, to: ToBucket) {
+    this.#copies = databases.map(one => new DatabaseCopy(one, note.snapshots.get(one.name) ?? null, to));
+    this.#note = note;
+    this.#to = to;
+    this.#meter = new UploadMeter(to);
+  }
+
+  /**
+   * Waits for one database. The others go on meanwhile.
+   * @throws DeployError E_BACKUP if this database alone cannot be copied; with any other code, no other one can
+   */
+  async copyOf({ name }: Database): Promise<Copy> {
+    const copy = this.#copies.find(({ database }) => database.name === name);
+    for (;;) {
+      const end = copy?.end ?? null;
+      if (end === null) await this.#advance();
+      else if (!('error' in end)) return end;
+      else if (end.upload === undefined || this.#copies.some(isCopied)) throw end.error;
+      else throw refusedUpload(end.upload);
+    }
+  }
+
+  /** Waits for all databases, but not beyond this moment. @returns whether they have ended */
+  async endsBy(moment: Date): Promise<boolean> {
+    do await this.#advance();
+    while (this.#open.length > 0 && new Date() < moment);
+    return this.#open.length === 0;
+  }
+
+  get #open(): readonly DatabaseCopy[] {
+    return this.#copies.filter(({ end }) => end === null);
+  }
+
+  async #advance(): Promise<void> {
+    const { pace, signal, doing } = this.#to;
+    if (this.#sign !== '') await pause(pace, signal, INTERRUPTED);
+    const open = this.#open;
+    for (const copy of open) await copy.look();
+    await this.#meter.measure(this.#copies, performance.now() - this.#since);
+    const sign = [this.#meter.bytes, ...open.map(copy => copy.signOfLife)].join();
+    if (sign !== this.#sign) [this.#sign, this.#since] = [sign, performance.now()];
+    const stillMs = performance.now() - this.#since;
+    for (const copy of open) await copy.act(stillMs);
+    await this.#save();
+    await this.#begin(this.#open.filter(({ isDue }) => isDue));
+    if (this.#open.length > 0) doing(this.#text());
+  }
+
+  async #begin(due: readonly DatabaseCopy[]): Promise<void> {
+    if (due.length === 0) return;
+    const { underLock, doing, signal } = this.#to;
+    await underLock(async () => {
+      await this.#note.checkOwner();
+      for (const copy of due) {
+        if (signal.aborted) throw new DeployError(INTERRUPTED);
+        doing(`beginning with ${copy.database.name}`);
+        await copy.begin();
+        await this.#save();
+      }
+    });
+  }
+
+  #save(): Promise<void> {
+    return this.#note.save(
+      new Map(this.#copies.flatMap(({ database, begun }) => (begun ? [[database.name, begun]] : []))),
+    );
+  }
+
+  #text(): string {
+    const open = this.#open;
+    const what = open.length === 1 ? open[0]?.database.name : plural(open.length, 'database');
+    const uploads = open.some(copy => copy.isUploading);
+    const [error] = open.flatMap(copy => copy.error ?? []);
+    const doing = uploads ? (this.#meter.text ?? 'uploading') : open[0]?.doing;
+    return `backing up ${what}: ${doing}${error === undefined ? '' : `; trying again after: ${error}`}`;
+  }
+}
+
+const isCopied = ({ end }: DatabaseCopy): boolean => end !== null && !('error' in end);
+
+const refusedUpload = (why: string): DeployError =>
+  new DeployError({
+    code: 'E_STORAGE',
+    step: 'backup',
+    message: `StarRocks cannot write to the bucket: ${why}.`,
+    hint: BUCKET_HINT,
+  });

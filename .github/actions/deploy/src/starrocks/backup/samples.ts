@@ -1,0 +1,59 @@
+import type { BackupBucket } from './backup-bucket.ts';
+import type { Sample } from './choose-sample.ts';
+import type { ClusterSql } from './cluster-sql.ts';
+import type { Manifest } from './manifest.ts';
+import { readPartitions } from './partitions.ts';
+import { isUnchanged, type RowCounts } from './row-counts.ts';
+
+interface Sizes {
+  /** Bytes of a partition, and of its whole table. */
+  partition: number;
+  readonly table: { bytes: number };
+}
+
+/** Returns the sizes in a snapshot by the id of a partition. The cluster may hold much less by now, or not know yet. */
+async function sizesIn(bucket: BackupBucket, snapshot: string): Promise<ReadonlyMap<string, Sizes>> {
+  const tables = new Map<string, Sizes['table']>();
+  const found = new Map<string, Sizes>();
+  for await (const page of bucket.snapshotObjects(snapshot)) {
+    for (const { name, size } of page) {
+      const [, tableId = '', id = ''] = /\/__tbl_(\d+)\/__part_(\d+)\//.exec(name) ?? [];
+      if (id === '') continue;
+      const table = tables.get(tableId) ?? { bytes: 0 };
+      const sizes = found.get(id) ?? { partition: 0, table };
+      table.bytes += size;
+      sizes.partition += size;
+      tables.set(tableId, table);
+      found.set(id, sizes);
+    }
+  }
+  return found;
+}
+
+/**
+ * Returns the partitions of a backup that have rows, and whose size in the bucket is known.
+ * @param counts by database
+ */
+export async function samplesOf(
+  { sql, bucket }: { readonly sql: ClusterSql; readonly bucket: BackupBucket },
+  { databases }: Pick<Manifest, 'databases'>,
+  counts: Readonly<Record<string, RowCounts>>,
+): Promise<Sample[]> {
+  const found: Sample[] = [];
+  for (const [database, { snapshot }] of Object.entries(databases)) {
+    const now = await readPartitions(sql, database);
+    const sizes = await sizesIn(bucket, snapshot);
+    for (const [table, partitions] of Object.entries(counts[database] ?? {})) {
+      for (const [name, counted] of Object.entries(partitions)) {
+        const [, rows, ids = ''] = counted;
+        const parts = ids.split(' ').map(id => sizes.get(id));
+        if (rows === 0 || !parts.every(part => part !== undefined)) continue;
+        // The only partition of a table without partitions has the name of the table, and then all of the table comes back.
+        const partition = name === table ? null : name;
+        const bytes = parts.reduce((sum, part) => (partition === null ? part.table.bytes : sum + part.partition), 0);
+        found.push({ database, table, partition, bytes, unchanged: isUnchanged(now.get(table)?.get(name), counted) });
+      }
+    }
+  }
+  return found;
+}

@@ -1,0 +1,67 @@
+import type { BackupBucket } from './backup-bucket.ts';
+import { joined, type Version } from './partitions.ts';
+
+type ByName<T> = Readonly<Record<string, T>>;
+
+interface InfoPartition {
+  readonly id: number;
+  readonly version: number;
+  readonly indexes: ByName<{ readonly tablets: ByName<unknown> }>;
+  readonly subPartitions?: ByName<InfoPartition>;
+}
+
+/** StarRocks' `__info` file, which says what a snapshot holds (BackupJobInfo.toJson). It names no file. */
+export interface SnapshotInfo {
+  /** Of the database. */
+  readonly id: number;
+  /** Tables and views. */
+  readonly backup_objects: ByName<{ readonly id: number; readonly partitions: ByName<InfoPartition> }>;
+}
+
+/** @returns null if the bucket has none that can be read */
+export async function readSnapshotInfo(bucket: BackupBucket, snapshot: string): Promise<SnapshotInfo | null> {
+  const { value: [file] = [] } = await bucket.snapshotObjects(snapshot, '__info_').next();
+  if (file === undefined) return null;
+  const text = await bucket.readOfSnapshot(snapshot, file.name);
+  try {
+    const info = JSON.parse(text);
+    return info?.backup_objects instanceof Object ? info : null;
+  } catch {
+    return null;
+  }
+}
+
+/** A partition that has grown has several parts, each with its id and version. Older releases list none for the others. */
+function partsOf(partition: InfoPartition): InfoPartition[] {
+  const parts = Object.values(partition.subPartitions ?? {});
+  return parts.length === 0 ? [partition] : parts;
+}
+
+/** Returns the partitions as they were at the moment of the snapshot, by table and name. */
+export const versionsIn = ({ backup_objects }: SnapshotInfo): ReadonlyMap<string, ReadonlyMap<string, Version>> =>
+  new Map(
+    Object.entries(backup_objects).map(([table, { partitions }]) => [
+      table,
+      new Map(Object.entries(partitions).map(([name, partition]) => [name, joined(partsOf(partition))])),
+    ]),
+  );
+
+/**
+ * An FE that does not run with UTF-8 writes `?` for each character beyond ASCII. StarRocks cannot restore such a snapshot
+ * as a whole, and no table of it if two names have become the same.
+ * @param tables that it should hold
+ * @returns those with a spoilt name of their own, of a partition or of a rollup; null if no name is spoilt, nor that of a view
+ */
+export function spoiltTables({ backup_objects }: SnapshotInfo, tables: readonly string[]): string[] | null {
+  const isSpoilt = (name: string): boolean => /[?\ufffd]/.test(name) && !tables.includes(name);
+  const names = new Map(
+    Object.entries(backup_objects).map(([table, { partitions }]) => {
+      const rollups = Object.values(partitions)
+        .flatMap(partsOf)
+        .flatMap(({ indexes }) => Object.keys(indexes));
+      return [table, [table, ...Object.keys(partitions), ...rollups]];
+    }),
+  );
+  if (![...names.values()].flat().some(isSpoilt)) return null;
+  return tables.filter(table => names.get(table)?.some(isSpoilt) ?? /\P{ASCII}/u.test(table));
+}
