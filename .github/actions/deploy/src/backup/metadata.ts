@@ -10,7 +10,7 @@ import { SqlFailure } from '../starrocks/sql-failure.ts';
 import { clause } from '../starrocks/sql-reader.ts';
 import type { World } from '../world/world.ts';
 import { type BucketRun, timeText } from './bucket-run.ts';
-import { chosenBackup } from './chosen-backup.ts';
+import { chooseBackup } from './chosen-backup.ts';
 
 /** The image holds hashes of passwords and the keys of catalogs, so others who may read the bucket must not read it. */
 function placeOf({ connected: { bucket, settings } }: BucketRun, backup: string): Place {
@@ -83,9 +83,7 @@ export async function fetchMetadata(run: BucketRun, from: string): Promise<void>
   const { connections } = connected.machines;
   run.doing('observing');
   await connected.connect();
-  const all = await connected.bucket.backups();
-  const saved = all.filter(one => one.metadata !== undefined);
-  const { name, metadata } = chosenBackup(from === '' && saved.length > 0 ? saved : all, from);
+  const { name, metadata } = await chooseBackup(run, from, one => one.metadata !== undefined);
   if (metadata === undefined)
     throw refuse(`The backup ${name} has no metadata of the FEs.`, 'Name another with `--from`.');
   const reached = frontendsOf(run).filter(({ address }) => connected.hosts[address]?.known === true);
@@ -111,6 +109,6 @@ export async function fetchMetadata(run: BucketRun, from: string): Promise<void>
 }
 
 const DANGER =
-  'No FE uses it yet. With it, BEs delete every table and partition that is newer than the backup: first read "Lost metadata" in .github/actions/deploy/README.md.';
+  'No FE uses it, and none should lead a cluster with it. BEs delete every table and partition that is newer than the backup, and StarRocks then confirms writes that it loses. The way back is an empty cluster and `npm run restore -- all`: see "Lost metadata" in .github/actions/deploy/README.md.';
 
 const refuse = (message: string, hint: string): DeployError => new DeployError({ code: 'E_RESTORE', message, hint });
