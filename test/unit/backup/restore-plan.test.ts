@@ -1,16 +1,24 @@
 import { describe, expect, it } from 'vitest';
 import { compareRows } from '#deploy/starrocks/backup/compare-rows.ts';
 import type { Manifest } from '#deploy/starrocks/backup/manifest.ts';
-import { besideOf, planRestore } from '#deploy/starrocks/backup/restore-plan.ts';
+import { asItWas, besideOf, planRestore, readPart } from '#deploy/starrocks/backup/restore-plan.ts';
 
 const copied = (...tables: readonly string[]) => ({ snapshot: 's', timestamp: 't', as_of: '', tables });
 const manifest: Manifest = {
   ...{ format: 1, name: '20261224T010000Z', cluster: 'a', release: '4.1.8', repository: 'r', missing: [] },
   databases: { sales: copied('orders', 'a.b'), hr: copied('people') },
 };
-const plan = (what: string, present: Readonly<Record<string, readonly string[]>> = {}) => {
+const planned = (what: string, present: Readonly<Record<string, readonly string[]>>, databases?: readonly string[]) => {
+  const part = readPart(what, databases);
+  return planRestore(part, asItWas(part, manifest), new Map(Object.entries(present)));
+};
+const plan = (
+  what: string,
+  present: Readonly<Record<string, readonly string[]>> = {},
+  databases?: readonly string[],
+) => {
   try {
-    return planRestore(what, manifest, new Map(Object.entries(present))).map(
+    return planned(what, present, databases).map(
       ({ from, to, tables, isWhole }) =>
         `${from} → ${to}${isWhole ? '' : `: ${tables.map(table => `${table.from} → ${table.to}`).join(', ')}`}`,
     );
@@ -45,10 +53,24 @@ it('names what the backup has if it lacks what is wanted', () => {
   expect(plan('sales.nothing')).toEqual([expect.stringContaining('has no database and no table sales.nothing')]);
 });
 
+it('takes names as SQL quotes them, and knows a name in another case', () => {
+  expect(plan('`sales`.`a.b`')).toEqual(['sales → sales: a.b → a.b']);
+  expect(() => planned('SALES.ORDERS', {})).toThrow(
+    expect.objectContaining({ problem: expect.objectContaining({ hint: 'Did you mean sales.orders?' }) }),
+  );
+  expect(plan('constructor')).toEqual([expect.stringContaining('has no database and no table constructor')]);
+});
+
+it('brings chosen databases back, beside others that have tables', () => {
+  expect(plan('all', { sales: ['orders'] }, ['hr'])).toEqual(['hr → hr']);
+  expect(plan('all', {}, ['hr', 'typo'])).toEqual([expect.stringContaining('has no database and no table typo')]);
+  expect(plan('sales', {}, ['hr'])).toEqual([expect.stringContaining('Only `all` takes a choice')]);
+});
+
 it('tells which table has a restored one beside it', () => {
-  const [one] = planRestore('sales.orders', manifest, new Map([['sales', ['orders']]]));
+  const [one] = planned('sales.orders', { sales: ['orders'] });
   expect(one && besideOf(one)).toBe('sales.orders');
-  const [free] = planRestore('sales.orders', manifest, new Map());
+  const [free] = planned('sales.orders', {});
   expect(free && besideOf(free)).toBeNull();
 });
 

@@ -1,9 +1,12 @@
 import { beforeEach, expect, it } from 'vitest';
 import { questionOf } from '#deploy/report/question.ts';
 import { clusterWithBucket, fe, play, restored, starrocks } from './cluster-with-bucket.ts';
+import { PlayedCatalog } from './played-catalog.ts';
 
 clusterWithBucket();
+let catalog: PlayedCatalog;
 beforeEach(() => {
+  catalog = new PlayedCatalog();
   starrocks.databases = { sales: { orders: 5, orders_restored: 3 } };
 });
 
@@ -12,10 +15,12 @@ const changes = () => fe.statements.filter(sql => /^(ALTER|GRANT|DROP)/.test(sql
 const SWAPPED = { sales: { orders: 3, orders_replaced: 5 } };
 
 it('names the table and both numbers of rows in its question, and changes nothing before the answer', async () => {
-  starrocks.loads = [
+  const behind = fe.answer;
+  const loads = [
     { Name: 'from_kafka', TableName: 'orders' },
     { Name: 'other', TableName: 'items' },
   ];
+  fe.answer = sql => (sql.startsWith('SHOW ROUTINE LOAD') ? loads : behind(sql));
   const report = await swap('sales.orders', true);
   expect([report.outcome, changes(), questionOf(report)]).toEqual([
     'differs',
@@ -26,20 +31,38 @@ it('names the table and both numbers of rows in its question, and changes nothin
 });
 
 it('gives the restored table the rights of the old one, and no others, before clients meet it', async () => {
-  const row = (Grants: string, Catalog = 'default_catalog') => ({ Catalog, Grants });
-  starrocks.grants["'ann'@'%'"] = [
-    row("GRANT SELECT, INSERT ON TABLE sales.orders TO USER 'ann'@'%' WITH GRANT OPTION"),
-    row("GRANT DROP ON TABLE sales.orders TO USER 'ann'@'%'", 'hive'),
-    row("GRANT DROP ON TABLE sales.orders_2025 TO USER 'ann'@'%'"),
-  ];
-  starrocks.grants['ROLE `public`'] = [row("GRANT SELECT ON TABLE sales.orders TO ROLE 'public'")];
-  expect([(await swap()).outcome, starrocks.databases]).toEqual(['changed', SWAPPED]);
+  starrocks.databases = { ...starrocks.databases, hr: { orders: 1 } };
+  catalog.sql(
+    'CREATE USER ann',
+    'GRANT SELECT, INSERT ON TABLE sales.orders TO USER ann WITH GRANT OPTION',
+    'GRANT DROP ON TABLE hr.orders TO USER ann',
+    'GRANT SELECT ON TABLE sales.orders TO ROLE public',
+  );
+  expect([(await swap()).outcome, starrocks.databases['sales']]).toEqual(['changed', SWAPPED.sales]);
   expect(changes()).toEqual([
-    "GRANT SELECT ON TABLE `sales`.`orders_restored` TO ROLE 'public'",
-    "GRANT SELECT, INSERT ON TABLE `sales`.`orders_restored` TO USER 'ann'@'%' WITH GRANT OPTION",
+    'GRANT SELECT ON TABLE `sales`.`orders_restored` TO ROLE `public`',
+    "GRANT INSERT ON TABLE `sales`.`orders_restored` TO USER 'ann'@'%' WITH GRANT OPTION",
+    "GRANT SELECT ON TABLE `sales`.`orders_restored` TO USER 'ann'@'%' WITH GRANT OPTION",
     'ALTER TABLE `sales`.`orders_restored` RENAME `orders_replaced`',
     'ALTER TABLE `sales`.`orders` SWAP WITH `orders_replaced`',
   ]);
+});
+
+it('keeps the colocation of the old table, and tells how its expiry starts again', async () => {
+  catalog.sql("ALTER TABLE sales.orders SET ('colocate_with' = 'g1', 'partition_ttl' = '2 DAY')");
+  const { outcome, dangers } = await swap('`sales`.`orders`');
+  expect([outcome, catalog.propertiesOf('sales.orders')]).toEqual([
+    'changed',
+    { colocate_with: 'g1', replication_num: '3' },
+  ]);
+  expect(dangers[0]).toContain("ALTER TABLE `sales`.`orders` SET ('partition_ttl' = '2 DAY');");
+});
+
+it('names a colocation that StarRocks refuses', async () => {
+  catalog.sql("ALTER TABLE sales.orders SET ('colocate_with' = 'g1')");
+  starrocks.refuse = sql => (sql.includes('colocate_with') ? 'Another number of buckets' : undefined);
+  const { outcome, dangers } = await swap();
+  expect([outcome, dangers[0]]).toEqual(['differs', expect.stringContaining('refused the colocation of')]);
 });
 
 it('is not taken back when its answer gets lost', async () => {

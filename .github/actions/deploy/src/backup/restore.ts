@@ -4,24 +4,26 @@ import type { RunReport } from '../report/run-report.ts';
 import type { OnProgress } from '../run/contract.ts';
 import type { RunOptions } from '../run/run-state.ts';
 import type { RunInput } from '../run/start.ts';
-import { lockedUser } from '../starrocks/backup/account-text.ts';
-import { type Manifest, OBJECTS } from '../starrocks/backup/manifest.ts';
+import { covers } from '../starrocks/backup/chosen-databases.ts';
+import type { Backup } from '../starrocks/backup/manifest.ts';
+import type { Restored } from '../starrocks/backup/restore-database.ts';
+import { RESTORE_INTERRUPTED } from '../starrocks/backup/restore-job.ts';
 import {
-  isBack,
-  RESTORE_INTERRUPTED,
-  type Restored,
-  readPresent,
-  restoreDatabase,
-} from '../starrocks/backup/restore-database.ts';
-import { ALL, besideOf, type Present, planRestore, type Restoring } from '../starrocks/backup/restore-plan.ts';
-import { splitStatements } from '../starrocks/split-statements.ts';
-import { SqlFailure } from '../starrocks/sql-failure.ts';
-import { clause } from '../starrocks/sql-reader.ts';
+  hasDatabase,
+  isBeside,
+  type Part,
+  partName,
+  type Restoring,
+  readPart,
+} from '../starrocks/backup/restore-plan.ts';
 import { BucketRun, type Means, prepareForAll, timeText } from './bucket-run.ts';
-import { chosenBackup } from './chosen-backup.ts';
-import { lostRows } from './lost-rows.ts';
+import { checkBeforeRestore } from './check-backups.ts';
+import { chooseBackup } from './chosen-backup.ts';
 import { fetchMetadata } from './metadata.ts';
 import { isProof, noteProof } from './proof.ts';
+import { type Origin, restoreData } from './restore-data.ts';
+import { readKept, restoreDefinitions, withoutData } from './restore-definitions.ts';
+import { type RestoreStep, restoreSteps } from './restore-steps.ts';
 import { swap } from './swap.ts';
 import { tellPrometheus } from './tell-prometheus.ts';
 
@@ -63,59 +65,66 @@ export function runRestore(options: RunOptions, wanted: Wanted, means?: Means): 
 
 const CUT_SHORT = { code: 'E_CANCELLED', message: 'The run was interrupted.', hint: 'Run it again.' } as const;
 
-async function carryOut(run: BucketRun, wanted: Wanted): Promise<void> {
-  const { options, connected, pace } = run;
-  const { bucket, sql } = connected;
+async function carryOut(run: BucketRun, { what, from }: Wanted): Promise<void> {
+  const { options } = run;
+  const part = readPart(what, options.databases);
   await run.observe();
-  const manifest = chosenBackup(await bucket.backups(), wanted.from);
-  const talk = { sql, pace, signal: options.signal, doing: (what: string) => run.doing(what) };
-  const present = new Map(await readPresent(sql));
-  const back = wanted.what === ALL ? await backBefore(manifest, present, talk) : [];
-  for (const name of back) present.delete(name);
-  const plan = planRestore(wanted.what, manifest, present).filter(({ from }) => !back.includes(from));
-  run.plan(plan.map(one => ({ title: `restore ${nameOf(one)}`, reason: `as of ${timeText(one.as_of)}` })));
-  const tables = plural(plan.flatMap(one => one.tables).length, 'table');
-  const told = `${wanted.what === ALL ? tables : plan.map(nameOf).join()} from the backup ${manifest.name}`;
+  const backup = await chooseBackup(run, from, part.kind === 'all' ? undefined : one => mayHave(one, part.database));
+  const kept = await readKept(run, backup);
+  const steps = await restoreSteps(run, part, backup, kept);
+  const plans = steps.map(({ plan }) => plan);
+  await checkBeforeRestore(run, backup, plans);
+  run.plan([
+    ...steps.map(({ plan, isBegun }) => ({
+      title: `${isBegun ? 'finish the restore of' : 'restore'} ${nameOf(plan)}`,
+      reason: isBegun ? 'an earlier run has begun it' : `as of ${timeText(plan.as_of)}`,
+    })),
+    { title: restOf(part, plans), reason: 'StarRocks leaves them out of its snapshots' },
+  ]);
+  const tables = plural(plans.flatMap(one => one.tables).length, 'table');
+  const told = `${part.kind === 'all' ? tables : plans.map(nameOf).join() || partName(part)} from the backup ${backup.name}`;
   run.headline = `would restore ${told}, and write over nothing`;
-  run.notes.push(...lacking(manifest, wanted.what));
+  run.undone.push(...lacking(backup, part));
   if (options.dryRun) return;
 
-  const repository = await run.openRepository();
-  const counts = JSON.parse(await bucket.read(`${manifest.name}/${OBJECTS.rows}`));
-  const to = run.toRestore(repository);
-  if (back.length > 0) run.notes.push(`An interrupted run has already brought back ${back.join(', ')}.`);
-  const all: Restored[] = [];
-  await run.each(plan, 'E_RESTORE', async one => {
-    const restored = await restoreDatabase(one, counts[one.from] ?? {}, to);
-    all.push(restored);
-    const lost = lostRows(table => `${one.to}.${table}`, restored);
-    run.problems.push(...lost);
-    run.notes.push(...restored.frozen.map(isFrozen));
-    // Nobody is to put a table that lacks rows in the place of another one.
-    run.beside = lost.length === 0 ? besideOf(one) : null;
-    if (run.beside !== null) run.notes.push(`To swap it in: npm run restore -- ${run.beside} --swap`);
-    return resultOf(restored);
-  });
-  if (isProof(all)) {
-    const rows = Object.fromEntries(all.flatMap(one => [...one.tables].map(([table, { rows }]) => [table, rows])));
-    await noteProof(run, manifest.name, { rows, values: [] });
-    await tellPrometheus(run);
-  }
-  if (wanted.what === ALL) await define(run, await bucket.read(`${manifest.name}/${OBJECTS.definitions}`));
-  run.headline = `restored ${told}`;
+  await restoreAll(run, part, steps, { backup, kept, repository: await run.openRepository() });
+  const left = run.undone.length === 0 ? '' : `, but not all is as it was: see ${plural(run.undone.length, 'warning')}`;
+  run.headline = `restored ${told}${left}`;
   run.doing(null);
 }
 
-/** Returns the databases that an interrupted run of the same restore has brought back. */
-async function backBefore(
-  { databases }: Manifest,
-  present: Present,
-  talk: Parameters<typeof isBack>[1],
-): Promise<string[]> {
-  const found: string[] = [];
-  for (const [to, { snapshot }] of Object.entries(databases))
-    if (present.has(to) && (await isBack({ to, snapshot }, talk))) found.push(to);
-  return found;
+/** After the loss of a cluster, a schedule may have backed up the new and empty one. */
+const mayHave = ({ chosen, databases }: Backup, database: string): boolean =>
+  covers(chosen, [database]) && Object.keys(databases).length > 0;
+
+async function restoreAll(run: BucketRun, part: Part, steps: readonly RestoreStep[], origin: Origin): Promise<void> {
+  const { backup, kept } = origin;
+  const all: Restored[] = [];
+  const failed: string[] = [];
+  for (const step of steps) {
+    const restored = await restoreData(run, step, origin);
+    if (restored === null) failed.push(step.plan.from);
+    else all.push(restored);
+  }
+  if (failed.length === 0 && isProof(all)) await noteRestored(run, backup, all);
+  if (failed.length > 0 && part.kind !== 'all') return;
+  const back = {
+    ...{ part, plans: steps.map(({ plan }) => plan), failed: [...failed, ...withoutData(backup, kept)] },
+    isResumed: steps.some(({ isBegun }) => isBegun),
+  };
+  await run.each([back], 'E_RESTORE', async () => {
+    const undone = await restoreDefinitions(run, kept, back);
+    run.undone.push(...undone);
+    return undone.length === 0
+      ? 'as the backup has them'
+      : `${plural(undone.length, 'thing is', 'things are')} not as before`;
+  });
+}
+
+async function noteRestored(run: BucketRun, { name }: Backup, all: readonly Restored[]): Promise<void> {
+  const rows = Object.fromEntries(all.flatMap(one => [...one.tables].map(([table, { rows }]) => [table, rows])));
+  await noteProof(run, name, { rows, values: [] });
+  await tellPrometheus(run);
 }
 
 function nameOf({ from, to, tables, isWhole }: Restoring): string {
@@ -125,47 +134,14 @@ function nameOf({ from, to, tables, isWhole }: Restoring): string {
   return table.from === table.to ? `${from}.${table.from}` : `${from}.${table.from} as ${to}.${table.to}`;
 }
 
-const isFrozen = (name: string): string => `${name} keeps its old partitions: its dynamic partitions are switched off.`;
+function restOf(part: Part, plans: readonly Restoring[]): string {
+  if (plans.some(isBeside)) return 'restore replicas and colocation, and no grants';
+  return `restore ${{ all: 'users, grants, views', database: 'grants, views', table: 'grants' }[part.kind]} and settings`;
+}
 
 /** Returns a sentence about the wanted tables and databases that StarRocks could not copy into this backup. */
-function lacking({ name, missing }: Manifest, what: string): string[] {
-  const names = missing.map(one => one.what).filter(one => what === ALL || one.startsWith(`${what}.`));
+function lacking({ name, missing }: Backup, part: Part): string[] {
+  const isWanted = (what: string): boolean => part.kind !== 'table' && hasDatabase(part, what.split('.')[0] ?? '');
+  const names = missing.map(one => one.what).filter(isWanted);
   return names.length === 0 ? [] : [`The backup ${name} lacks ${names.join(', ')}. Try an older one with \`--from\`.`];
-}
-
-function resultOf({ tables }: Restored): string {
-  const all = [...tables.values()];
-  const sum = (of: 'equal' | 'unknown') => all.reduce((total, one) => total + one[of], 0);
-  const unknown = sum('unknown');
-  const rest = unknown === 0 ? '' : `; ${unknown} could not be compared`;
-  return `${plural(sum('equal'), 'partition has', 'partitions have')} all rows${rest}`;
-}
-
-/** How many refused statements a report names. */
-const NAMED = 5;
-
-/** Makes users, grants, resource groups and views again. What is there already stays. */
-async function define(run: BucketRun, text: string): Promise<void> {
-  run.doing('restoring users, grants and views');
-  const { sql } = run.connected;
-  const before = new Set((await sql.query('SHOW ALL AUTHENTICATION')).map(({ UserIdentity: user }) => user));
-  const locked: string[] = [];
-  const refused: string[] = [];
-  // Comments stand before the statements.
-  for (const statement of splitStatements(text).statements.map(({ sql }) => sql.replace(/^(--[^\n]*\n|\s)+/, ''))) {
-    try {
-      await sql.query(statement);
-      const user = lockedUser(statement);
-      if (user !== null && !before.has(user)) locked.push(user);
-    } catch (error) {
-      if (!(error instanceof SqlFailure)) throw error;
-      const [first] = statement.split('\n');
-      if (error.fault !== 'already-exists') refused.push(`${first}: ${clause(error.message)}`);
-    }
-  }
-  run.notes.push(...refused.slice(0, NAMED).map(one => `StarRocks refused ${one}.`));
-  if (refused.length > NAMED)
-    run.notes.push(`It refused ${refused.length - NAMED} more statements of ${OBJECTS.definitions}.`);
-  if (locked.length > 0)
-    run.notes.push(`These users cannot log in before they get new passwords: ${locked.join(', ')}.`);
 }

@@ -1,4 +1,5 @@
 import { plural } from '#compiler/diagnostics/counted.ts';
+import { heldNotes } from '../starrocks/backup/definitions/table-settings.ts';
 import {
   exchange,
   loadsInto,
@@ -31,11 +32,13 @@ export async function swap(run: BucketRun, what: string): Promise<void> {
   run.notes.push(...(await loadsInto(sql, table)));
   if (run.options.dryRun) return;
   await run.each([table], 'E_RESTORE', async () => {
-    const grants = await run
+    const { grants, expiry, undone } = await run
       .underLock(() => exchange(sql, table, restored))
       .catch(error => {
         throw error instanceof SqlFailure ? notSwapped(what, clause(error.message)) : error;
       });
+    run.undone.push(...undone);
+    run.notes.push(...heldNotes({ database, table: name }, expiry));
     run.notes.push(`${database}.${kept} has the old rows. Drop it when you no longer need them.`);
     return `${plural(grants, 'grant')} given again`;
   });

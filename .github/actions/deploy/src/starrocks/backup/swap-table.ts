@@ -3,8 +3,11 @@ import { DeployError } from '../../error.ts';
 import { sqlName } from '../quoting.ts';
 import { DATABASES, tablesStatement } from '../replicas.ts';
 import type { ClusterSql } from './cluster-sql.ts';
-import { readAccounts, sameGrants } from './grants.ts';
-import { BESIDE } from './restore-plan.ts';
+import { readAccounts } from './definitions/accounts.ts';
+import { refusalText, send } from './definitions/change.ts';
+import { grantStatement, isOnTable } from './definitions/grants.ts';
+import { type Expiry, readSettings, settingChanges, type TableSettings } from './definitions/table-settings.ts';
+import { BESIDE, readPart } from './restore-plan.ts';
 import { countStatement } from './row-counts.ts';
 
 /** The old table stays with this behind its name. */
@@ -16,14 +19,28 @@ interface Table {
   readonly name: string;
 }
 
-/** The swap comes last, so clients never meet the table without their rights. @returns the number of grants */
-export async function exchange(sql: ClusterSql, table: Table, restored: string): Promise<number> {
+interface Swapped {
+  /** How many privileges the restored table got. */
+  readonly grants: number;
+  /** Of the old table. The restored one has none. */
+  readonly expiry: Expiry;
+  /** A sentence about each setting of the old table that the restored one did not get. */
+  readonly undone: readonly string[];
+}
+
+/** The swap comes last, so clients never meet the table without their rights. */
+export async function exchange(sql: ClusterSql, table: Table, restored: string): Promise<Swapped> {
   const { database, name } = table;
   const kept = `${name}${REPLACED}`;
-  const id = (await idsOf(sql, table)).get(restored);
-  // Rights belong to the id of a table, and stay with it under any name.
-  const grants = sameGrants(await readAccounts(sql), database, name, restored);
-  for (const grant of grants) await sql.query(grant);
+  const ids = await idsOf(sql, table);
+  const id = ids.get(restored);
+  // Rights belong to the id of a table, and stay with it under any name. So does its place in a colocation group.
+  const grants = (await readAccounts(sql)).grants.filter(grant => isOnTable(grant, database, name));
+  for (const grant of grants) await sql.query(grantStatement({ ...grant, on: { ...grant.on, name: restored } }));
+  const settingsOf = (of: string): Promise<TableSettings> =>
+    readSettings(sql, { database, table: of, path: `${table.databaseId}/${ids.get(of)}`, materialized: false });
+  const [{ colocation, expiry }, now] = [await settingsOf(name), await settingsOf(restored)];
+  const refused = await send(sql, settingChanges({ ...now, colocation }, now));
   const give = async (to: string, statement: string): Promise<void> => {
     // A swap that arrives twice would take itself back, so only the id tells whether a lost answer was a yes.
     const failure = await sql.once(statement).then(
@@ -34,13 +51,15 @@ export async function exchange(sql: ClusterSql, table: Table, restored: string):
   };
   if (restored !== kept) await give(kept, `ALTER TABLE ${sqlName(database, restored)} RENAME ${sqlName(kept)}`);
   await give(name, `ALTER TABLE ${sqlName(database, name)} SWAP WITH ${sqlName(kept)}`);
-  return grants.length;
+  return { grants: grants.length, expiry, undone: refused.map(refusalText) };
 }
 
 export async function tableNamed(sql: ClusterSql, what: string): Promise<Table> {
+  const part = readPart(what);
   for (const { DbId: databaseId = '', DbName: database = '' } of await sql.query(DATABASES)) {
-    const table = { database, databaseId, name: what.slice(database.length + 1) };
-    if (what.startsWith(`${database}.`) && (await idsOf(sql, table)).has(table.name)) return table;
+    if (part.kind !== 'table' || part.database !== database) continue;
+    const table = { database, databaseId, name: part.table };
+    if ((await idsOf(sql, table)).has(table.name)) return table;
   }
   throw notSwapped(what, 'the cluster has no such table', 'Write a table as DATABASE.TABLE.');
 }

@@ -1,0 +1,83 @@
+import { plural } from '#compiler/diagnostics/counted.ts';
+import { DeployError } from '../error.ts';
+import { refusalText } from '../starrocks/backup/definitions/change.ts';
+import { heldNotes } from '../starrocks/backup/definitions/table-settings.ts';
+import type { Backup } from '../starrocks/backup/manifest.ts';
+import { finishRestore, type Restored, restoreDatabase } from '../starrocks/backup/restore-database.ts';
+import { besideOf } from '../starrocks/backup/restore-plan.ts';
+import type { BucketRun } from './bucket-run.ts';
+import { markDamaged, otherBackupHint } from './check-backups.ts';
+import { lostRows } from './lost-rows.ts';
+import { type Kept, settingsOf } from './restore-definitions.ts';
+import type { RestoreStep } from './restore-steps.ts';
+
+/** Where the data comes from. */
+export interface Origin {
+  readonly backup: Backup;
+  readonly kept: Kept;
+  readonly repository: string;
+}
+
+/** Does the next step of the run. @returns null if the tables did not come back, which is a problem of the run then */
+export async function restoreData(run: BucketRun, step: RestoreStep, origin: Origin): Promise<Restored | null> {
+  const { plan, counts, isBegun } = step;
+  const settings = settingsOf(origin.kept, plan);
+  const to = run.toRestore(origin.repository);
+  // One RESTORE gives all its tables the same number. Those that had fewer lose the others afterwards.
+  const had = settings.reduce((most, one) => Math.max(most, one.replicas), 0);
+  const replicas = Math.min(had, run.ableBackends) || to.replicas;
+  let restored: Restored | null = null;
+  try {
+    await run.each([plan], 'E_RESTORE', async () => {
+      restored = await (isBegun ? finishRestore : restoreDatabase)(plan, counts, { ...to, replicas });
+      tellExpiry(run, step, origin, restored);
+      await tellRows(run, step, origin, restored);
+      return resultOf(restored);
+    });
+  } catch (error) {
+    if (!(error instanceof DeployError) || error.problem.code !== 'E_ROWS_LOST') throw error;
+    const { backup } = origin;
+    await markDamaged(run, backup.name, `StarRocks missed a file of ${plan.from} in a restore`);
+    const what = plan.tables.length === 1 ? `${plan.from}.${plan.tables[0]?.from}` : plan.from;
+    run.problems.push({ ...error.problem, hint: await otherBackupHint(run, backup, what) });
+  }
+  return restored;
+}
+
+function tellExpiry(run: BucketRun, { plan }: RestoreStep, { kept }: Origin, { held, notHeld }: Restored): void {
+  run.undone.push(...notHeld.map(refusalText));
+  // An earlier run may have switched it off, and then only the backup knows it.
+  const saved = new Map(settingsOf(kept, plan).map(({ table, expiry }) => [table, expiry]));
+  for (const [table, expiry] of held)
+    run.notes.push(...heldNotes({ database: plan.to, table }, { ...saved.get(table), ...expiry }));
+}
+
+async function tellRows(
+  run: BucketRun,
+  { plan, isBegun }: RestoreStep,
+  { backup }: Origin,
+  restored: Restored,
+): Promise<void> {
+  const lost = lostRows(table => `${plan.to}.${table}`, restored);
+  // Nobody is to put a table that lacks rows in the place of another one.
+  run.beside = lost.length === 0 ? besideOf(plan) : null;
+  if (run.beside !== null) run.notes.push(`To swap it in: npm run restore -- ${run.beside} --swap`);
+  const [first] = plan.tables.filter(({ to }) => restored.tables.get(to)?.lost.length !== 0);
+  if (first === undefined) return;
+  const what = `${plan.from}.${first.from}`;
+  // Since the earlier run, somebody may have dropped a partition of a sound backup.
+  if (!isBegun) await markDamaged(run, backup.name, `${what} came back without all its rows`);
+  const hint = isBegun ? SINCE_THEN : await otherBackupHint(run, backup, what);
+  run.problems.push(...lost.map(one => ({ ...one, hint })));
+}
+
+const SINCE_THEN =
+  'StarRocks may have deleted old partitions since the earlier run. Restore that table again: it comes back beside this one.';
+
+function resultOf({ tables }: Restored): string {
+  const all = [...tables.values()];
+  const sum = (of: 'equal' | 'unknown') => all.reduce((total, one) => total + one[of], 0);
+  const unknown = sum('unknown');
+  const rest = unknown === 0 ? '' : `; ${unknown} could not be compared`;
+  return `${plural(sum('equal'), 'partition has', 'partitions have')} all rows${rest}`;
+}

@@ -1,0 +1,86 @@
+import { sendText, textAbout } from '../starrocks/backup/definitions/as-text.ts';
+import { bringBack } from '../starrocks/backup/definitions/bring-back.ts';
+import type { Definitions } from '../starrocks/backup/definitions/definitions.ts';
+import { NOTHING, ofCluster, ofDatabase, ofTable } from '../starrocks/backup/definitions/part.ts';
+import type { TableSettings } from '../starrocks/backup/definitions/table-settings.ts';
+import { type Manifest, OBJECTS } from '../starrocks/backup/manifest.ts';
+import { readPresent } from '../starrocks/backup/restore-database.ts';
+import { hasDatabase, isBeside, type Part, partName, type Restoring } from '../starrocks/backup/restore-plan.ts';
+import type { BucketRun } from './bucket-run.ts';
+
+/** What a backup has beside its snapshots. */
+export interface Kept {
+  /** Empty in format 1. */
+  readonly definitions: Definitions;
+  /** The statements of format 1; null in any other. */
+  readonly text: string | null;
+}
+
+/** If the bucket has lost the definitions, the data can still come back. */
+export async function readKept(run: BucketRun, { name, format }: Manifest): Promise<Kept> {
+  const { bucket } = run.connected;
+  const found = await bucket.find(`${name}/${format === 1 ? OBJECTS.definitions : OBJECTS.catalog}`);
+  if (format === 1 && found !== null) return { definitions: NOTHING, text: found };
+  try {
+    return { definitions: JSON.parse(found ?? ''), text: null };
+  } catch {
+    const lost = {
+      what: 'users, grants, views or settings',
+      why: 'the bucket does not have them as they were written',
+    };
+    return { definitions: { ...NOTHING, untold: [lost] }, text: null };
+  }
+}
+
+/** Returns the databases that had tables, and of which the backup has no snapshot. */
+export const withoutData = ({ databases }: Manifest, { definitions }: Kept): string[] =>
+  [...new Set(definitions.tables.map(({ database }) => database))].filter(name => !Object.hasOwn(databases, name));
+
+/** Returns the settings of the tables of a restore, under their new names. */
+export const settingsOf = ({ definitions }: Kept, { from, to, tables }: Restoring): TableSettings[] => {
+  const names = new Map(tables.map(table => [table.from, table.to]));
+  return definitions.tables.flatMap(one => {
+    const table = one.database === from ? names.get(one.table) : undefined;
+    return table === undefined ? [] : { ...one, database: to, table };
+  });
+};
+
+/** The data of a run. */
+interface Back {
+  readonly part: Part;
+  readonly plans: readonly Restoring[];
+  /** Databases whose data is not back. A view in one would take its name from the next restore. */
+  readonly failed: readonly string[];
+  /** An earlier run has begun it. */
+  readonly isResumed: boolean;
+}
+
+/** Brings back what belongs to the data. @returns a sentence about each thing that is not as it was */
+export async function restoreDefinitions(run: BucketRun, kept: Kept, back: Back): Promise<string[]> {
+  const { sql } = run.connected;
+  const { part, plans, isResumed } = back;
+  if (kept.text === null) {
+    const into = { sql, backends: Math.max(1, run.ableBackends), isResumed };
+    return bringBack(await belonging(run, kept, back), into, what => run.doing(what));
+  }
+  run.notes.push(NOT_IN_FORMAT_1);
+  if (plans.some(isBeside)) return [];
+  run.doing('restoring users, grants and views');
+  if (part.kind === 'all') return sendText(sql, kept.text);
+  return textAbout(kept.text, part.database, part.kind === 'table' ? part.table : null).map(
+    line =>
+      `This backup has it only in ${OBJECTS.definitions}, so it did not come back with ${partName(part)}: ${line}`,
+  );
+}
+
+const NOT_IN_FORMAT_1 =
+  'Release 0.3.0 has made this backup. It knows no colocation, no numbers of replicas, no global variables and no properties of users.';
+
+async function belonging(run: BucketRun, kept: Kept, { part, plans, failed }: Back): Promise<Definitions> {
+  const { definitions } = kept;
+  if (part.kind === 'all') return ofCluster(definitions, name => hasDatabase(part, name) && !failed.includes(name));
+  // Nobody gets a right on a copy, and nothing reads it.
+  if (plans.some(isBeside)) return { ...NOTHING, tables: plans.flatMap(plan => settingsOf(kept, plan)) };
+  if (part.kind === 'database') return ofDatabase(definitions, part.database);
+  return ofTable(definitions, part, (await readPresent(run.connected.sql)).get(part.database) ?? []);
+}

@@ -1,0 +1,72 @@
+import { splitStatements } from '../../split-statements.ts';
+import { LOCKED } from './accounts.ts';
+import { lockedNotes } from './bring-back.ts';
+import { type Change, type Cluster, refusalText, send } from './change.ts';
+
+/** Backups of format 1 have their definitions as a text of statements, which StarRocks wrote for people. */
+const statementsIn = (text: string): string[] =>
+  // Comments stand before the statements.
+  splitStatements(text).statements.map(({ sql }) => sql.replace(/^(--[^\n]*\n|\s)+/, ''));
+
+const firstLine = (statement: string): string => statement.split('\n', 1)[0] ?? '';
+
+/** Its text has no offsets, and would make the digit 0 the escape character of CSV. */
+const isLoad = (statement: string): boolean => /^CREATE ROUTINE LOAD /.test(statement);
+
+/** Every cluster has root, and only root may say so again. */
+const isAboutRoot = (statement: string): boolean =>
+  /^(CREATE USER IF NOT EXISTS|GRANT 'root' TO|SET DEFAULT ROLE ALL TO) 'root'@'%'/.test(statement);
+
+const isGrant = ({ what }: Change): boolean => /^GRANT /.test(what);
+
+const named = (statements: readonly string[], form: RegExp): string[] =>
+  statements.flatMap(statement => form.exec(statement)?.[1] ?? []);
+
+/**
+ * Sends the statements of a backup of format 1, except its routine loads. What is there already stays.
+ * @returns a sentence about each thing that is not as it was
+ */
+export async function sendText(sql: Cluster, text: string): Promise<string[]> {
+  const all = statementsIn(text).filter(statement => !isAboutRoot(statement));
+  const before = new Set((await sql.query('SHOW ALL AUTHENTICATION')).map(({ UserIdentity: user }) => user));
+  const changes = all.filter(one => !isLoad(one)).map(one => ({ what: firstLine(one), statements: [one] }));
+  const first = await send(sql, changes);
+  // Grants stand before their objects.
+  const refused = [...first.filter(one => !isGrant(one)), ...(await send(sql, first.filter(isGrant)))];
+  const sent = all.filter(one => !refused.some(({ statements }) => statements.includes(one)));
+  const withPassword = sent.filter(one => one.endsWith(` AS '${LOCKED}'`));
+  const locked = named(withPassword, /^CREATE USER IF NOT EXISTS (.+) IDENTIFIED WITH /s);
+  const active = named(sent, /^SET DEFAULT ROLE ALL TO (.+)$/).filter(user => !before.has(user));
+  return [
+    ...refused.map(refusalText),
+    ...lockedNotes(locked.filter(user => !before.has(user))),
+    ...(active.length === 0 ? [] : [`${ALL_ROLES} ${active.join(', ')}. SET DEFAULT ROLE chooses fewer.`]),
+    ...named(all, /^CREATE ROUTINE LOAD (\S+)/).map(
+      name => `The routine load ${name} did not come back: this backup does not know its offsets. Create it again.`,
+    ),
+  ];
+}
+
+const ALL_ROLES = 'This backup does not know default roles, so all their roles are in force at each login of';
+
+/**
+ * Returns the beginnings of the statements that are about a database, or about one of its tables.
+ * @param table null for the whole database
+ */
+export function textAbout(text: string, database: string, table: string | null): string[] {
+  let used = '';
+  const isAbout = (statement: string): boolean => {
+    used = /^USE `(.*)`$/.exec(statement)?.[1] ?? used;
+    const line = firstLine(statement);
+    if (table !== null)
+      return (
+        line.includes(` ${database}.${table} TO `) ||
+        (used === database && isLoad(line) && line.split(/[ ,]/)[5] === table)
+      );
+    const isGrantOn = line.includes(` ${database}.`) || line.includes(` DATABASE ${database} `);
+    return /^GRANT /.test(line)
+      ? isGrantOn
+      : used === database && /^CREATE (MATERIALIZED|EXTERNAL|ROUTINE) /.test(line);
+  };
+  return statementsIn(text).filter(isAbout).map(firstLine);
+}

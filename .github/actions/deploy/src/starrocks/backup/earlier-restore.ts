@@ -1,0 +1,48 @@
+import type { ClusterSql } from './cluster-sql.ts';
+import { readPartitions } from './partitions.ts';
+import { lastRestore } from './restore-job.ts';
+import { beside, type Part, type Present, type Restoring } from './restore-plan.ts';
+import type { RowCounts } from './row-counts.ts';
+
+interface Seen {
+  readonly sql: ClusterSql;
+  readonly part: Part;
+  readonly present: Present;
+  /** Of the database in the backup. */
+  readonly counts: RowCounts;
+  /** Another cluster has made the backup, so its ids mean nothing here. */
+  readonly isForeign: boolean;
+}
+
+/**
+ * Looks for the RESTORE of an earlier run, which may have been killed before it checked the tables and gave them their rights.
+ * @param plan under its own names
+ * @returns the plan with the names that it got; null if this run is to begin one
+ */
+export async function begunBefore(plan: Restoring, seen: Seen): Promise<Restoring | null> {
+  for (const one of seen.part.kind === 'all' ? [plan] : [beside(plan), plan]) if (await isBegun(one, seen)) return one;
+  return null;
+}
+
+async function isBegun(plan: Restoring, { sql, part, present, counts, isForeign }: Seen): Promise<boolean> {
+  const there = present.get(plan.to);
+  if (there === undefined) return false;
+  const { Label: label, State: state } = (await lastRestore(sql, plan.to)) ?? {};
+  if (label !== plan.snapshot || state === 'CANCELLED') return false;
+  // In its first seconds, a job has made no table yet.
+  if (state === 'PENDING' && there.length === 0) return part.kind !== 'table';
+  if (!plan.tables.every(({ to }) => there.includes(to))) return false;
+  const partitions = await readPartitions(sql, plan.to);
+  const compared = plan.tables.flatMap(({ from, to }) =>
+    Object.entries(counts[from] ?? {}).map(([name, [version, , ids]]) => {
+      // The partition of a table without partitions has the name of the table.
+      const now = partitions.get(to)?.get(name) ?? (name === from ? partitions.get(to)?.get(to) : undefined);
+      return { isOriginal: !isForeign && now !== undefined && now.ids === ids, isUntouched: now?.version === version };
+    }),
+  );
+  // That job may have brought another table of the snapshot, or a copy. A restored partition has a new id.
+  if (compared.some(({ isOriginal }) => isOriginal)) return false;
+  if (part.kind === 'all' || state !== 'FINISHED') return isForeign || compared.length > 0;
+  // A write since then may be the mistake that this run is to make good.
+  return compared.length > 0 && compared.every(({ isUntouched }) => isUntouched);
+}

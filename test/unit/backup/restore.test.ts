@@ -1,0 +1,203 @@
+import { beforeEach, describe, expect, it, vi } from 'vitest';
+import {
+  bucketFor,
+  clusterWithBucket,
+  desired,
+  fe,
+  manifests,
+  restored,
+  run,
+  starrocks,
+} from './cluster-with-bucket.ts';
+import { PlayedCatalog } from './played-catalog.ts';
+
+clusterWithBucket();
+let catalog: PlayedCatalog;
+beforeEach(() => {
+  catalog = new PlayedCatalog();
+});
+
+const restore = (what: string, from = '', dryRun = false) => restored({ what, from }, { dryRun });
+const restores = () => fe.statements.filter(sql => sql.startsWith('RESTORE'));
+/** Leaves a backup that has not proven itself. */
+const backUp = async () => {
+  await run();
+  await bucketFor(desired.cluster).remove(`${(await manifests())[0]?.name}/proof.json`);
+  fe.statements.length = 0;
+};
+
+describe('a restore', () => {
+  it('puts a table beside the one that is there, and compares its rows', async () => {
+    await backUp();
+    const report = await restore('sales.orders');
+    expect([report.outcome, report.headline]).toEqual([
+      'changed',
+      expect.stringMatching(/^restored sales.orders as sales.orders_restored from the backup \w+$/),
+    ]);
+    expect(report.steps).toMatchObject([
+      { title: 'restore sales.orders as sales.orders_restored', reason: '1 partition has all rows' },
+      { title: 'restore replicas and colocation, and no grants', outcome: 'done' },
+    ]);
+    expect(restores()).toEqual([expect.stringContaining(' ON (`orders` AS `orders_restored`) ')]);
+    expect([report.beside, report.dangers]).toEqual(['sales.orders', [expect.stringMatching(/sales.orders --swap$/)]]);
+    expect(await manifests()).toMatchObject([{ proven: true }]);
+  });
+
+  it('of an empty table proves nothing', async () => {
+    await backUp();
+    expect((await restore('sales.items')).outcome).toBe('changed');
+    expect(await manifests()).toMatchObject([{ proven: false }]);
+  });
+
+  it('is only shown by a dry run', async () => {
+    await backUp();
+    const report = await restore('sales', '', true);
+    expect([report.outcome, report.steps.map(({ title }) => title), restores()]).toEqual([
+      'differs',
+      ['restore sales as sales_restored', 'restore replicas and colocation, and no grants'],
+      [],
+    ]);
+  });
+
+  it('fails if rows are lost, although StarRocks calls it finished', async () => {
+    await backUp();
+    starrocks.losesRows = true;
+    const report = await restore('sales.orders');
+    expect(report).toMatchObject({
+      outcome: 'failed',
+      problems: [{ code: 'E_ROWS_LOST', message: 'sales.orders_restored is not whole: partition p1 has 0 of 3 rows.' }],
+    });
+    expect([report.beside, report.dangers]).toEqual([undefined, []]);
+    expect(await manifests()).toMatchObject([{ proven: false, damaged: { by: 'restore' } }]);
+  });
+
+  it('brings the data back if the bucket has lost the numbers of rows, and says that it compares nothing', async () => {
+    await backUp();
+    await bucketFor(desired.cluster).remove(`${(await manifests())[0]?.name}/rows.json`);
+    const { outcome, dangers } = await restore('sales.orders');
+    expect([outcome, dangers[0]]).toEqual(['differs', expect.stringContaining('no restored table is compared')]);
+    expect(starrocks.databases['sales']).toMatchObject({ orders_restored: 3 });
+  });
+
+  it('names the tables that the backup lacks, before anybody agrees', async () => {
+    starrocks.refuse = sql =>
+      /^BACKUP SNAPSHOT `sales`(?!.*ON \(`orders`\))/.test(sql) ? 'Table: items can not support backup' : undefined;
+    await backUp();
+    const told = async (what: string) => (await restore(what, '', true)).dangers;
+    expect([await told('sales'), await told('hr')]).toEqual([[expect.stringContaining(' lacks sales.items. ')], []]);
+  });
+
+  it('looks again right before it writes, because hours may have passed', async () => {
+    await backUp();
+    starrocks.databases = {};
+    const stop = fe.answer;
+    fe.answer = sql => {
+      if (sql.startsWith('CREATE DATABASE')) starrocks.databases = { hr: { people: 1 }, ...starrocks.databases };
+      return stop(sql);
+    };
+    const report = await restore('hr.people');
+    expect(report.problems).toMatchObject([{ message: expect.stringContaining('has made hr.people meanwhile') }]);
+    expect(restores()).toEqual([]);
+  });
+
+  it('writes over nothing: `all` refuses a cluster with data', async () => {
+    await backUp();
+    const report = await restore('all');
+    expect(report).toMatchObject({ outcome: 'refused', problems: [{ code: 'E_RESTORE' }] });
+    expect(restores()).toEqual([]);
+  });
+
+  it('names a backup that is not there', async () => {
+    const report = await restore('all', '20200101T000000Z');
+    expect(report.problems).toMatchObject([{ message: 'The bucket has no backup 20200101T000000Z.' }]);
+  });
+});
+
+describe('a table that was dropped', () => {
+  it('may still be in the recycle bin, which is the first advice', async () => {
+    await backUp();
+    catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE', 'DROP DATABASE IF EXISTS `hr`');
+    const first = async (what: string) => (await restore(what, '', true)).dangers[0]?.replace(/.*: /, '');
+    expect([await first('sales.orders'), await first('hr.people'), await first('sales.items')]).toEqual([
+      'RECOVER TABLE `sales`.`orders`;',
+      'RECOVER DATABASE `hr`;',
+      undefined,
+    ]);
+  });
+
+  it('before the last backup is looked for in older ones', async () => {
+    await backUp();
+    const [older] = await manifests();
+    catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE');
+    vi.setSystemTime(Date.now() + 60_000);
+    await run().finally(() => vi.useRealTimers());
+    const { problems, dangers } = await restore('sales.orders');
+    expect(problems).toMatchObject([{ code: 'E_RESTORE', hint: expect.stringContaining(`--from ${older?.name}`) }]);
+    expect(dangers).toEqual([expect.stringContaining('RECOVER TABLE')]);
+  });
+});
+
+describe('a restore that was killed after its RESTORE', () => {
+  /** The run ends at the first statement that looks at a restored table. */
+  async function killed(what: string): Promise<void> {
+    starrocks.refuse = sql => (sql.startsWith('SHOW CREATE TABLE') ? 'The runner is gone' : undefined);
+    expect((await restore(what)).outcome).toBe('failed');
+    starrocks.refuse = () => undefined;
+    fe.statements.length = 0;
+  }
+
+  beforeEach(async () => {
+    catalog.sql(
+      "ALTER TABLE sales.orders SET ('partition_ttl' = '2 DAY')",
+      'GRANT SELECT ON TABLE sales.orders TO ROLE public',
+    );
+    await backUp();
+  });
+
+  it.each([
+    ['all', () => catalog.lose(), 1],
+    ['sales', () => catalog.sql('DROP DATABASE IF EXISTS `sales`'), 0],
+    ['sales.orders', () => catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE'), 0],
+  ])('of %s is finished by the next one, with its expiry and its grants', async (what, lose, others) => {
+    lose();
+    await killed(what);
+    const { outcome, steps } = await restore(what);
+    expect([outcome, restores().length]).toEqual(['changed', others]);
+    expect(steps[0]).toMatchObject({
+      title: expect.stringMatching(/^finish the restore of sales/),
+      reason: expect.stringMatching(/^[12] partitions? ha(s|ve) all rows$/),
+    });
+    expect(catalog.propertiesOf('sales.orders')['partition_ttl']).toBe('0 DAY');
+    expect(catalog.grantsOf('ROLE public')).toEqual(["GRANT SELECT ON TABLE sales.orders TO ROLE 'public'"]);
+  });
+
+  it('has its rows counted by the next one, which does not blame the backup', async () => {
+    catalog.lose();
+    await killed('all');
+    starrocks.lost.add('sales.orders');
+    expect((await restore('all')).problems).toMatchObject([{ code: 'E_ROWS_LOST' }]);
+    expect((await manifests()).map(({ proven, damaged }) => [proven, damaged])).toEqual([[false, undefined]]);
+  });
+
+  it('beside a table is checked before the swap is offered', async () => {
+    await killed('sales.orders');
+    const report = await restore('sales.orders');
+    expect([report.outcome, report.beside, restores()]).toEqual(['changed', 'sales.orders', []]);
+  });
+
+  it('is not mistaken for one of the tables that were there all the time', async () => {
+    await restore('sales.items');
+    starrocks.databases = { sales: starrocks.databases['sales'] ?? {} };
+    expect((await restore('all')).problems).toMatchObject([
+      { message: expect.stringContaining('has tables in sales') },
+    ]);
+    expect(catalog.propertiesOf('sales.orders')['partition_ttl']).toBe('2 DAY');
+  });
+
+  it('is over once somebody has written to the table', async () => {
+    catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE');
+    await restore('sales.orders');
+    starrocks.databases['sales'] = { ...starrocks.databases['sales'], orders: 9 };
+    expect((await restore('sales.orders')).beside).toBe('sales.orders');
+  });
+});
