@@ -1,22 +1,15 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { query } from '../faults/ask.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
-import { storyRelease } from '../lab/real-images.ts';
+import { patience, storyRelease } from '../lab/real-images.ts';
 import { importStarRocks, QUICK } from '../lab/starrocks-images.ts';
 import { type S3Server, startS3 } from '../sandbox/s3.ts';
-import { type Cluster, problemsOf } from './cluster.ts';
+import { problemsOf } from './cluster.ts';
 import { LabCluster } from './lab-cluster.ts';
+import { TREASURES, treasuresOf } from './treasures.ts';
 
 const version = storyRelease('4.1.8');
-
-/** What a person would miss. */
-async function treasures(cluster: Cluster): Promise<object> {
-  const ask = (sql: string) => cluster.sql(cluster.host(0), sql);
-  return {
-    rows: await ask('SELECT COUNT(DISTINCT id) AS found FROM sales.orders WHERE id <= 99'),
-    grants: await ask("SHOW GRANTS FOR 'ann'@'%'"),
-  };
-}
 
 describeInLab('backups on real machines', () => {
   let lab: Lab;
@@ -37,7 +30,7 @@ describeInLab('backups on real machines', () => {
     await lab?.stop();
   });
 
-  it('all machines are lost, and new ones have every row and grant', async () => {
+  it('all machines are lost, and new ones have every row, grant, group, view and variable', async () => {
     cluster.project.env = { BACKUP_ID: s3.keys.access_key, BACKUP_KEY: s3.keys.secret_key };
     const backup = {
       ...{ location: 's3://backups/lab', properties: { 'aws.s3.endpoint': s3.endpoint } },
@@ -45,23 +38,26 @@ describeInLab('backups on real machines', () => {
     };
     cluster.declare({ more: { backup } });
     await cluster.deploy();
-    for (const statement of [
-      'CREATE DATABASE sales',
-      'CREATE TABLE IF NOT EXISTS sales.orders (id BIGINT) PROPERTIES ("replication_num" = "1")',
-      ...[7, 8, 9].map(id => `INSERT INTO sales.orders VALUES (${id})`),
-      "CREATE USER ann IDENTIFIED BY 'hidden'",
-      'GRANT SELECT ON ALL TABLES IN DATABASE sales TO USER ann',
-    ])
-      await cluster.sql(cluster.host(0), statement);
-    const before = await treasures(cluster);
+    for (const statement of TREASURES) await cluster.sql(cluster.host(0), statement);
+    const before = await treasuresOf(cluster);
     const made = await cluster.run('backup');
     expect([made.outcome, problemsOf(made)]).toEqual(['changed', []]);
     await cluster.wipe();
     // Everything comes back only where nothing is, so no client writes here yet.
     expect((await cluster.run('deploy')).outcome).toBe('changed');
     const restored = await cluster.project.restore('all');
-    expect([restored.outcome, problemsOf(restored)]).toEqual(['changed', []]);
-    expect(await treasures(cluster)).toEqual(before);
-    expect(restored.dangers.join()).toContain("These users cannot log in before they get new passwords: 'ann'@'%'.");
+    expect([restored.outcome, problemsOf(restored)]).toEqual(['differs', []]);
+    const starts = restored.dangers.flatMap(text => / again: (ALTER TABLE .*);$/.exec(text)?.[1] ?? []);
+    expect(restored.dangers.filter(text => !/ again: ALTER|^Another cluster/.test(text))).toEqual([
+      "These users cannot log in before they get new passwords: 'bob'@'10.%'.",
+    ]);
+    const held = JSON.stringify(await treasuresOf(cluster));
+    for (const off of ['"dynamic_partition.enable" = "false"', '"partition_live_number" = "-1"', '"0 DAY"'])
+      expect(held).toContain(JSON.stringify(off).slice(1, -1));
+    for (const statement of starts) await cluster.sql(cluster.host(0), statement);
+    expect(await treasuresOf(cluster)).toEqual(before);
+    const inForce = "SELECT is_role_in_session('analyst'), is_role_in_session('db_admin')";
+    const [roles = {}] = await query(cluster.host(0).address, inForce, { user: 'ann', limitMs: patience(30_000) });
+    expect(Object.values(roles)).toEqual(['1', '0']);
   });
 });

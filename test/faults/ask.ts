@@ -4,17 +4,22 @@ export type Row = Readonly<Record<string, string>>;
 
 export interface Login {
   /** That of root. */
+  readonly user?: string;
   readonly password?: string;
   /** For the connection, and again for the statement. */
   readonly limitMs: number;
 }
 
 /** Returns the rows of the FE on this machine, over a new connection. Throws if it refuses, or does not answer in time. */
-export async function query(host: string, sql: string, { password = '', limitMs }: Login): Promise<Row[]> {
+export async function query(
+  host: string,
+  sql: string,
+  { user = 'root', password = '', limitMs }: Login,
+): Promise<Row[]> {
   const connection = await createConnection({
     host,
     port: 9030,
-    user: 'root',
+    user,
     password,
     connectTimeout: limitMs,
     maxPreparedStatements: 1,

@@ -20,7 +20,7 @@ export const TABLE_RULES: readonly CatalogRule[] = [
       }),
   ],
   [
-    `INSERT INTO ${TABLE} SELECT .+ FROM TABLE\\(generate_series\\((\\d+), ?(\\d+)\\)\\) ${NAME}\\(${NAME}\\)`,
+    `INSERT INTO ${TABLE} (?:\\(\\w+\\) )?SELECT .+ FROM TABLE\\(generate_series\\((\\d+), ?(\\d+)\\)\\) ${NAME}\\(${NAME}\\)`,
     ([database, name, first, last]) =>
       changes(onTable(named(database, name), 'INSERT'), state =>
         Array.from({ length: Number(last) - Number(first) + 1 }, (_, at) => Number(first) + at).reduce(
