@@ -1,4 +1,5 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { BackupBucket } from '#deploy/starrocks/backup/backup-bucket.ts';
 import { readManifest } from '#deploy/starrocks/backup/manifest.ts';
 import { snapshotName } from '#deploy/starrocks/backup/snapshot-job.ts';
 import {
@@ -168,6 +169,24 @@ describe('a job that hangs', () => {
     ]);
     expect(fe.statements.filter(sql => /^(BACKUP|CANCEL)/.test(sql))).toHaveLength(4);
     expect(await manifests()).toEqual([]);
+  });
+
+  it('is none whose task has failed once, as long as the bucket grows', async () => {
+    const { snapshotObjects } = BackupBucket.prototype;
+    let readings = 0;
+    const isSlow = () => readings < 10;
+    vi.spyOn(BackupBucket.prototype, 'snapshotObjects').mockImplementation(async function* (
+      this: BackupBucket,
+      name,
+      begin,
+    ) {
+      if (isSlow() && name.startsWith('sales')) yield [{ name: 'large.dat', size: ++readings, etag: '' }];
+      else yield* snapshotObjects.call(this, name, begin);
+    });
+    starrocks.stuck = (of, state) =>
+      of === 'sales' && state === 'UPLOADING' && isSlow() ? { error: 'SlowDown' } : undefined;
+    expect((await run()).problems).toEqual([]);
+    expect([readings, fe.statements.filter(sql => sql.startsWith('CANCEL'))]).toEqual([10, []]);
   });
 
   it('in one database keeps the run from no other one', async () => {

@@ -162,13 +162,6 @@ export class FakeBackups {
       Object.assign(cancelled, { State: 'CANCELLED', Status: '[COMMON_ERROR, msg: user cancelled]' });
     const asked = /^SHOW BACKUP FROM `(\w+)`/.exec(sql)?.[1];
     if (asked !== undefined) return this.#step(asked);
-    const snapshot = /^SHOW SNAPSHOT .* = '(\w+)'/.exec(sql)?.[1];
-    if (snapshot !== undefined) {
-      const isThere = this.#written.get(`${snapshot} UPLOAD_INFO`) === true;
-      return [
-        { Snapshot: snapshot, Timestamp: isThere ? TIMESTAMP : '', Status: isThere ? 'OK' : 'ERROR: no snapshot' },
-      ];
-    }
     return /^(SHOW|SELECT)/.test(sql) ? undefined : 'ok';
   }
 

@@ -66,6 +66,14 @@ describe('an interrupted run', () => {
     expect([(await backUp()).dangers, begun()]).toEqual([[], 4]);
   });
 
+  it('that could not read the roles leaves it to the next one to say so', async () => {
+    starrocks.refuse = sql => (sql === 'SHOW ROLES' ? 'not today' : undefined);
+    await interrupted();
+    starrocks.refuse = () => undefined;
+    const { outcome, dangers } = await backUp();
+    expect([outcome, dangers[0]]).toEqual(['differs', expect.stringMatching(/^The backup has no .*not today\.$/)]);
+  });
+
   it('keeps the counts of rows that it has taken, whatever is written until the next one', async () => {
     await interrupted();
     starrocks.databases['hr'] = { people: 9 };

@@ -20,7 +20,7 @@ import {
 import { BackupNote, forget, type Unfinished } from '../starrocks/backup/unfinished.ts';
 import { readTask, type Task } from './backup-task.ts';
 import { BucketRun, type Means, prepareForAll, timeText } from './bucket-run.ts';
-import { interruptedBackup } from './interrupted-backup.ts';
+import { interruptedBackup, untoldIn } from './interrupted-backup.ts';
 import { lookAfterBackups } from './look-after-backups.ts';
 import { beginMetadata } from './metadata.ts';
 import { concludeBackup, freeName } from './new-backup.ts';
@@ -59,12 +59,13 @@ async function carryOut(run: BucketRun): Promise<void> {
 
   const repository = await run.openRepository();
   await removeLeft(run);
-  const earlier = await interruptedBackup(run, task, repository);
+  const earlier = await interruptedBackup(run, task);
   const copies = await complete(run, await begin(run, task, repository, earlier), mustProve);
   if (earlier !== null) {
     const moment = timeText(begunIn(earlier).toISOString());
     if (copies.size > 0) run.notes.push(`This run completed the backup ${earlier.name}, which is as of ${moment}.`);
     if (await isOutdated(run, earlier, task, copies)) await backUpAgain(run, repository);
+    else run.undone.push(...(await untoldIn(run, earlier)));
   }
   run.doing(null);
 }

@@ -1,13 +1,15 @@
-import { lastRow, timestampOf } from '../starrocks/backup/begin-snapshot.ts';
+import { lastRow } from '../starrocks/backup/begin-snapshot.ts';
 import { covers } from '../starrocks/backup/chosen-databases.ts';
+import { type Definitions, untoldText } from '../starrocks/backup/definitions/definitions.ts';
 import { OBJECTS } from '../starrocks/backup/manifest.ts';
+import { infoFileOf } from '../starrocks/backup/snapshot-info.ts';
 import { forget, isAbandoned, type Unfinished, unfinishedBackups } from '../starrocks/backup/unfinished.ts';
 import { isRunning } from '../starrocks/backup-jobs.ts';
 import type { Task } from './backup-task.ts';
 import type { BucketRun } from './bucket-run.ts';
 
 /** Returns the backup that an interrupted run has begun for the same task, and forgets those that no run can complete. */
-export async function interruptedBackup(run: BucketRun, task: Task, repository: string): Promise<Unfinished | null> {
+export async function interruptedBackup(run: BucketRun, task: Task): Promise<Unfinished | null> {
   const { bucket } = run.connected;
   for (const one of await unfinishedBackups(bucket)) {
     const isSame =
@@ -15,7 +17,7 @@ export async function interruptedBackup(run: BucketRun, task: Task, repository: 
     // Without a snapshot, it may be of a run that is beginning now.
     const isCandidate = isSame && Object.keys(one.snapshots).length > 0;
     const isOver = isAbandoned(one, run.started) || (await bucket.find(`${one.name}/${OBJECTS.manifest}`)) !== null;
-    if (isCandidate && !isOver && (await hasSnapshot(run, one, task, repository))) return one;
+    if (isCandidate && !isOver && (await hasSnapshot(run, one, task))) return one;
     if (isCandidate || isOver) await forget(bucket, one);
   }
   return null;
@@ -23,17 +25,22 @@ export async function interruptedBackup(run: BucketRun, task: Task, repository: 
 
 /** Whether StarRocks works on one of its snapshots, or has finished one. */
 async function hasSnapshot(
-  { connected: { sql } }: BucketRun,
+  { connected: { sql, bucket } }: BucketRun,
   backup: Unfinished,
   task: Task,
-  repository: string,
 ): Promise<boolean> {
   for (const [name, { snapshot }] of Object.entries(backup.snapshots)) {
     const database = task.databases.find(one => one.name === name);
     if (database === undefined) continue;
     const row = await lastRow(sql, database);
     if (row?.['SnapshotName'] === snapshot && isRunning(row)) return true;
-    if ((await timestampOf(snapshot, { sql, repository })) !== null) return true;
+    if ((await infoFileOf(bucket, snapshot)) !== null) return true;
   }
   return false;
+}
+
+/** Returns a sentence for each definition that the interrupted run could not read. Nobody may have read its report. */
+export async function untoldIn({ connected: { bucket } }: BucketRun, { name }: Unfinished): Promise<string[]> {
+  const { untold }: Definitions = JSON.parse(await bucket.read(`${name}/${OBJECTS.catalog}`));
+  return untold.map(untoldText);
 }

@@ -1,4 +1,3 @@
-import { escape as quoted } from 'mysql2';
 import { DeployError } from '../../error.ts';
 import { sqlName } from '../quoting.ts';
 import { dataTables, tablesStatement } from '../replicas.ts';
@@ -34,13 +33,6 @@ export const tablesOf = async (sql: ClusterSql, { name, id }: Database): Promise
   dataTables(name, id, await sql.query(tablesStatement(id)))
     .filter(({ materialized }) => !materialized)
     .map(({ table }) => table);
-
-/** Returns what RESTORE needs beside the name; null if the snapshot is not whole in the bucket. */
-export async function timestampOf(snapshot: string, { sql, repository }: Repository): Promise<string | null> {
-  const [row = {}] = await sql.query(`SHOW SNAPSHOT ON ${sqlName(repository)} WHERE SNAPSHOT = ${quoted(snapshot)}`);
-  const { Timestamp: timestamp = '', Status: status } = row;
-  return status === 'OK' && /\d/.test(timestamp) ? (timestamp.split('\n').at(-1) ?? null) : null;
-}
 
 /** Tables that a snapshot must not hold. */
 export interface LeftOut {

@@ -55,11 +55,12 @@ export class Copier {
     if (this.#sign !== '') await pause(pace, signal, INTERRUPTED);
     const open = this.#open;
     for (const copy of open) await copy.look();
-    await this.#meter.measure(this.#copies, performance.now() - this.#since);
+    const unchangedMs = performance.now() - this.#since;
+    await this.#meter.measure(this.#copies, unchangedMs);
     const sign = [this.#meter.bytes, ...open.map(copy => copy.signOfLife)].join();
-    if (sign !== this.#sign) [this.#sign, this.#since] = [sign, performance.now()];
-    const stillMs = performance.now() - this.#since;
-    for (const copy of open) await copy.act(stillMs);
+    const isStill = sign === this.#sign;
+    if (!isStill) [this.#sign, this.#since] = [sign, performance.now()];
+    for (const copy of open) await copy.act(isStill ? unchangedMs : 0);
     await this.#save();
     await this.#begin(this.#open.filter(({ isDue }) => isDue));
     if (this.#open.length > 0) doing(this.#text());

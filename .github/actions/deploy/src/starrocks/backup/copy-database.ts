@@ -7,15 +7,7 @@ import type { SqlRow } from '../rows.ts';
 import { SqlFailure } from '../sql-failure.ts';
 import { clause } from '../sql-reader.ts';
 import type { BackupBucket } from './backup-bucket.ts';
-import {
-  type Begun,
-  beginSnapshot,
-  type LeftOut,
-  lastRow,
-  NO_UTF_8,
-  notCopied,
-  timestampOf,
-} from './begin-snapshot.ts';
+import { type Begun, beginSnapshot, type LeftOut, lastRow, NO_UTF_8, notCopied } from './begin-snapshot.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 import type { CopiedDatabase, Missing } from './manifest.ts';
 import { countRows, type RowCounts, unchanged } from './row-counts.ts';
@@ -197,9 +189,9 @@ export class DatabaseCopy {
   /** Only the snapshot itself tells which tables and versions it holds. @param absent the reason if it is not there */
   async #finish(begun: Begun, absent: string): Promise<void> {
     const { snapshot } = begun;
-    const timestamp = await timestampOf(snapshot, this.#to);
-    const info = timestamp === null ? null : await readSnapshotInfo(this.#to.bucket, snapshot);
-    if (timestamp === null || info === null) return this.#again(absent);
+    const info = await readSnapshotInfo(this.#to.bucket, snapshot);
+    if (info === null) return this.#again(absent);
+    const { timestamp } = info;
     const spoilt = spoiltTables(info, begun.tables);
     if (spoilt !== null) {
       this.#without = { tables: [...(this.#without?.tables ?? []), ...spoilt], why: NO_UTF_8 };

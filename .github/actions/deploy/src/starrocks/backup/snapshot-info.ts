@@ -18,14 +18,34 @@ export interface SnapshotInfo {
   readonly backup_objects: ByName<{ readonly id: number; readonly partitions: ByName<InfoPartition> }>;
 }
 
+/**
+ * Returns the file that StarRocks writes last, and the time in its name, which RESTORE needs.
+ * @returns null if the snapshot is not whole in the bucket
+ */
+export async function infoFileOf(
+  bucket: BackupBucket,
+  snapshot: string,
+): Promise<{ readonly name: string; readonly timestamp: string } | null> {
+  for await (const page of bucket.snapshotObjects(snapshot, '__info_')) {
+    for (const { name } of page) {
+      const timestamp = /^__info_([\d-]+)\.(?!part$)\w+$/.exec(name)?.[1];
+      if (timestamp !== undefined) return { name, timestamp };
+    }
+  }
+  return null;
+}
+
 /** @returns null if the bucket has none that can be read */
-export async function readSnapshotInfo(bucket: BackupBucket, snapshot: string): Promise<SnapshotInfo | null> {
-  const { value: [file] = [] } = await bucket.snapshotObjects(snapshot, '__info_').next();
-  if (file === undefined) return null;
+export async function readSnapshotInfo(
+  bucket: BackupBucket,
+  snapshot: string,
+): Promise<(SnapshotInfo & { readonly timestamp: string }) | null> {
+  const file = await infoFileOf(bucket, snapshot);
+  if (file === null) return null;
   const text = await bucket.readOfSnapshot(snapshot, file.name);
   try {
     const info = JSON.parse(text);
-    return info?.backup_objects instanceof Object ? info : null;
+    return info?.backup_objects instanceof Object ? { ...info, timestamp: file.timestamp } : null;
   } catch {
     return null;
   }
