@@ -35,7 +35,7 @@ describe('a backup', () => {
         hr: { tables: ['people'] },
       },
     });
-    expect(own().join('\n')).toMatch(/definitions\.sql[\s\S]*manifest\.json[\s\S]*rows\.json/);
+    expect(own().join('\n')).toMatch(/definitions\.json[\s\S]*manifest\.json[\s\S]*rows\.json/);
   });
 
   it('begins each copy under the lock, and leaves the machines to deploys while StarRocks works', async () => {

@@ -8,15 +8,7 @@ import { hintFor, notCopied, tablesOf } from '../starrocks/backup/begin-snapshot
 import { covers } from '../starrocks/backup/chosen-databases.ts';
 import { Copier } from '../starrocks/backup/copier.ts';
 import { type Copy, INTERRUPTED } from '../starrocks/backup/copy-database.ts';
-import { readDefinitions } from '../starrocks/backup/definitions.ts';
-import {
-  type Backup,
-  begunIn,
-  goodBackups,
-  type Manifest,
-  type Missing,
-  OBJECTS,
-} from '../starrocks/backup/manifest.ts';
+import { type Backup, begunIn, goodBackups, type Manifest, type Missing } from '../starrocks/backup/manifest.ts';
 import { BackupNote, forget, type Unfinished } from '../starrocks/backup/unfinished.ts';
 import { readTask, type Task } from './backup-task.ts';
 import { BucketRun, type Means, prepareForAll, timeText } from './bucket-run.ts';
@@ -104,12 +96,7 @@ async function begin(run: BucketRun, task: Task, repository: string, earlier: Un
     earlier ?? { name, cluster_id: run.clusterId, chosen: task.chosen, snapshots: {} },
   );
   const saveMetadata = await beginMetadata(run, name);
-  if (earlier === null) {
-    await saveDefinitions(run, name);
-    const definitions = await readDefinitions(sql);
-    run.notes.push(...definitions.untold);
-    await bucket.write(`${name}/${OBJECTS.definitions}`, definitions.sql);
-  }
+  if (earlier === null) await saveDefinitions(run, name);
   const copier = new Copier(task.databases, note, {
     ...{ sql, bucket, repository, pace, signal: options.signal },
     doing: what => run.doing(what),
