@@ -20,7 +20,6 @@ export type Statement =
       readonly database: string;
       readonly table: string;
     }
-  | { readonly kind: 'partitionVersions'; readonly database: string }
   | {
       readonly kind: 'countPartitions';
       readonly parts: readonly { readonly part: string; readonly database: string; readonly table: string }[];
@@ -108,10 +107,6 @@ const grammar: readonly (readonly [pattern: string, make: (groups: Groups) => St
   [
     `SHOW TEMPORARY PARTITIONS FROM ${quotedTable}`,
     ([database = '', table = '']) => ({ kind: 'temporaryPartitions', database, table }),
-  ],
-  [
-    `SELECT TABLE_NAME, PARTITION_NAME, PARTITION_ID, VISIBLE_VERSION, DATA_SIZE FROM information_schema\\.partitions_meta WHERE DB_NAME = ${str} ORDER BY PARTITION_ID`,
-    ([database = '']) => ({ kind: 'partitionVersions', database }),
   ],
   [
     `(${count}(?: UNION ALL ${count})*)`,

@@ -86,7 +86,7 @@ export const renamed = <T>(tables: Readonly<Record<string, T>>, one: string, oth
 const newPartitionId = (): number => 10 * randomInt(100_000, 1_000_000_000);
 
 /** It leaves its colocation group (RestoreJob.java). */
-export function restoredTable(state: ClusterState, replicas: number, { rows, properties }: WrittenTable & { readonly lost?: 0 }): WrittenTable {
+export function restoredTable(state: ClusterState, replicas: number, { rows, properties }: WrittenTable): WrittenTable {
   const { colocate_with: _, ...kept } = properties ?? {};
   return { backends: placed(state, replicas), rows, properties: kept, partition_id: newPartitionId() };
 }

@@ -88,7 +88,7 @@ async function carryOut(run: BucketRun, { what, from }: Wanted): Promise<void> {
   if (options.dryRun) return;
 
   await restoreAll(run, part, steps, { backup, kept, repository: await run.openRepository() });
-  const left = run.undone.length === 0 ? '' : `, but not all is as it was: see ${plural(run.undone.length, 'warning')}`;
+  const left = run.undone.length === 0 ? '' : ', but not all is as it was';
   run.headline = `restored ${told}${left}`;
   run.doing(null);
 }

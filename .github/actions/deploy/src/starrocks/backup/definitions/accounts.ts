@@ -92,9 +92,7 @@ export async function readHabits(sql: Pick<ClusterSql, 'query' | 'close'>, users
   for (const { name, host, isDomain, roles } of users) {
     const user = { name, host, isDomain };
     const rows = await sql.query(`SHOW PROPERTY FOR ${quoted(name)}`);
-    const properties = rows.flatMap(({ Key: key = '', Value: value }) =>
-      shown(value) === null ? [] : [[key, value]],
-    );
+    const properties = rows.flatMap(({ Key: key = '', Value: value }) => (shown(value) === null ? [] : [[key, value]]));
     // Nobody can change the roles of root.
     const inForce = roles.length === 0 || name === 'root' ? roles : await rolesAtLogin(sql, user);
     const defaultRoles = inForce === null ? null : roles.filter(role => inForce.includes(role));

@@ -49,7 +49,8 @@ const KINDS: Readonly<Record<string, Lacking>> = {
   },
   'replicas and colocation': lackingSettings,
   'users and roles': async (wanted, { sql }) => accountChanges(wanted.accounts, await presentAccounts(wanted, sql)),
-  'resource groups': async ({ groups }, { sql }) => groupChanges(groups, await readGroups(sql)),
+  'resource groups': async ({ groups }, { sql }) =>
+    groups.length === 0 ? [] : groupChanges(groups, await readGroups(sql)),
   views: async ({ views }, { sql, backends }) => {
     const present = await readPresent(sql);
     return views
