@@ -32,13 +32,6 @@ async function put({ repository, location, params }: Repository, name: string, t
   await askS3({ host, port: Number(port), from: host }, 'PUT', object, 30_000, text);
 }
 
-const GRANTS: Readonly<Record<string, SqlRow[]>> = {
-  'ROLE `reader`': [
-    { Catalog: 'default_catalog', Grants: "GRANT SELECT ON ALL TABLES IN DATABASE sales TO ROLE 'reader'" },
-  ],
-  "'ann'@'%'": [{ Catalog: 'NULL', Grants: "GRANT 'reader' TO 'ann'@'%'" }],
-};
-
 /** Databases and backups of a StarRocks that takes one step of each job when it is asked about it. */
 export class FakeBackups {
   /** Tables by database, with their rows. */
@@ -62,11 +55,6 @@ export class FakeBackups {
   #jobs = 0;
   /** What a restore brings back. */
   kept: Record<string, Record<string, number>> = {};
-  users = ["'ann'@'%'"];
-  /** Further rows of SHOW GRANTS, by whom it asks about. */
-  readonly grants: Record<string, SqlRow[]> = {};
-  /** Rows of SHOW ROUTINE LOAD. */
-  loads: SqlRow[] = [];
   /** Snapshots of a cluster on object storage. */
   snapshots: SqlRow[] = [];
   losesRows = false;
@@ -102,19 +90,6 @@ export class FakeBackups {
       return this.repository === null ? [] : [{ RepoName: 'backup_analytics', Location: this.repository }];
     if (sql.startsWith('SHOW CREATE TABLE'))
       return [{ View: 'by_day', 'Create View': 'CREATE VIEW `by_day` AS SELECT 1' }];
-    if (sql === 'SHOW ROLES')
-      return [
-        { Name: 'root', Builtin: 'true' },
-        { Name: 'public', Builtin: 'true' },
-        { Name: 'reader', Builtin: 'false' },
-      ];
-    if (sql === 'SHOW ALL AUTHENTICATION')
-      return this.users.map(UserIdentity => ({
-        ...{ UserIdentity, Password: 'Yes', AuthPlugin: 'MYSQL_NATIVE_PASSWORD', UserForAuthPlugin: 'NULL' },
-      }));
-    if (sql.startsWith('SHOW ROUTINE LOAD')) return this.loads;
-    const whom = /^SHOW GRANTS FOR (.*)/.exec(sql)?.[1];
-    if (whom !== undefined) return [...(GRANTS[whom] ?? []), ...(this.grants[whom] ?? [])];
     return this.#counts(sql);
   }
 
@@ -161,6 +136,8 @@ export class FakeBackups {
     if (cancelled !== undefined)
       Object.assign(cancelled, { State: 'CANCELLED', Status: '[COMMON_ERROR, msg: user cancelled]' });
     const asked = /^SHOW BACKUP FROM `(\w+)`/.exec(sql)?.[1];
+    if (asked !== undefined && !Object.hasOwn(this.databases, asked))
+      return { error: `Getting analyzing error. Detail message: Unknown database '${asked}'.` };
     if (asked !== undefined) return this.#step(asked);
     return /^(SHOW|SELECT)/.test(sql) ? undefined : 'ok';
   }

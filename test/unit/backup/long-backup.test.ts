@@ -93,6 +93,15 @@ describe('an interrupted run', () => {
     ]);
   });
 
+  it('has the last rows of a database that somebody drops before the next one', async () => {
+    starrocks.stuck = (database, state) => (database === 'sales' && state === 'UPLOADING' ? { error: '' } : undefined);
+    await backUp((doing, stop) => doing.startsWith('backing up sales: ') && stop());
+    starrocks.stuck = () => undefined;
+    delete starrocks.databases['hr'];
+    expect((await backUp()).problems).toEqual([]);
+    expect(await manifests()).toMatchObject([{ databases: { sales: {}, hr: { tables: ['people'] } } }]);
+  });
+
   it('whose jobs somebody has cancelled gives no name to the next backup', async () => {
     await interrupted();
     for (const job of starrocks.jobs.values()) job.State = 'CANCELLED';

@@ -12,7 +12,7 @@ import { type Backup, begunIn, goodBackups, type Manifest, type Missing } from '
 import { BackupNote, forget, type Unfinished } from '../starrocks/backup/unfinished.ts';
 import { readTask, type Task } from './backup-task.ts';
 import { BucketRun, type Means, prepareForAll, timeText } from './bucket-run.ts';
-import { interruptedBackup, untoldIn } from './interrupted-backup.ts';
+import { interruptedBackup, untoldIn, withDropped } from './interrupted-backup.ts';
 import { lookAfterBackups } from './look-after-backups.ts';
 import { beginMetadata } from './metadata.ts';
 import { concludeBackup, freeName } from './new-backup.ts';
@@ -52,14 +52,19 @@ async function carryOut(run: BucketRun): Promise<void> {
   const repository = await run.openRepository();
   await removeLeft(run);
   const earlier = await interruptedBackup(run, task);
-  const copies = await complete(run, await begin(run, task, repository, earlier), mustProve);
-  if (earlier !== null) {
-    const moment = timeText(begunIn(earlier).toISOString());
-    if (copies.size > 0) run.notes.push(`This run completed the backup ${earlier.name}, which is as of ${moment}.`);
-    if (await isOutdated(run, earlier, task, copies)) await backUpAgain(run, repository);
-    else run.undone.push(...(await untoldIn(run, earlier)));
-  }
+  if (earlier === null) await complete(run, await begin(run, task, repository, null), mustProve);
+  else await goOn(run, task, repository, earlier);
   run.doing(null);
+}
+
+async function goOn(run: BucketRun, now: Task, repository: string, earlier: Unfinished): Promise<void> {
+  const task = withDropped(now, earlier);
+  const mustProve = await plan(run, task);
+  const copies = await complete(run, await begin(run, task, repository, earlier), mustProve);
+  const moment = timeText(begunIn(earlier).toISOString());
+  if (copies.size > 0) run.notes.push(`This run completed the backup ${earlier.name}, which is as of ${moment}.`);
+  if (await isOutdated(run, earlier, now, copies)) await backUpAgain(run, repository);
+  else run.undone.push(...(await untoldIn(run, earlier)));
 }
 
 /** @returns whether the backup is to prove itself */

@@ -17,22 +17,24 @@ export async function interruptedBackup(run: BucketRun, task: Task): Promise<Unf
     // Without a snapshot, it may be of a run that is beginning now.
     const isCandidate = isSame && Object.keys(one.snapshots).length > 0;
     const isOver = isAbandoned(one, run.started) || (await bucket.find(`${one.name}/${OBJECTS.manifest}`)) !== null;
-    if (isCandidate && !isOver && (await hasSnapshot(run, one, task))) return one;
+    if (isCandidate && !isOver && (await hasSnapshot(run, one))) return one;
     if (isCandidate || isOver) await forget(bucket, one);
   }
   return null;
 }
 
+/** Adds the databases that somebody has dropped or emptied since the backup was begun: it may have their last rows. */
+export function withDropped(task: Task, { snapshots }: Unfinished): Task {
+  const begun = Object.entries(snapshots).map(([name, { id }]) => ({ name, id }));
+  const dropped = begun.filter(({ name }) => !task.databases.some(one => one.name === name));
+  const absent = task.absent.filter(name => !Object.hasOwn(snapshots, name));
+  return { ...task, databases: [...task.databases, ...dropped], absent };
+}
+
 /** Whether StarRocks works on one of its snapshots, or has finished one. */
-async function hasSnapshot(
-  { connected: { sql, bucket } }: BucketRun,
-  backup: Unfinished,
-  task: Task,
-): Promise<boolean> {
+async function hasSnapshot({ connected: { sql, bucket } }: BucketRun, backup: Unfinished): Promise<boolean> {
   for (const [name, { snapshot }] of Object.entries(backup.snapshots)) {
-    const database = task.databases.find(one => one.name === name);
-    if (database === undefined) continue;
-    const row = await lastRow(sql, database);
+    const row = await lastRow(sql, { name });
     if (row?.['SnapshotName'] === snapshot && isRunning(row)) return true;
     if ((await infoFileOf(bucket, snapshot)) !== null) return true;
   }

@@ -17,6 +17,8 @@ interface Repository {
 /** A snapshot that StarRocks works on, or has finished. */
 export interface Begun {
   readonly snapshot: string;
+  /** Of the database. */
+  readonly id: string;
   /** The tables that the database had then. */
   readonly tables: readonly string[];
   readonly missing: readonly Missing[];
@@ -24,9 +26,15 @@ export interface Begun {
   readonly rows?: RowCounts;
 }
 
-/** Returns the last backup job of a database; undefined if StarRocks remembers none. */
-export const lastRow = async (sql: ClusterSql, { name }: Database): Promise<SqlRow | undefined> =>
-  (await sql.query(`SHOW BACKUP FROM ${sqlName(name)}`))[0];
+/** Returns the last backup job of a database; undefined if StarRocks remembers none, or the database is gone. */
+export async function lastRow(sql: ClusterSql, { name }: Pick<Database, 'name'>): Promise<SqlRow | undefined> {
+  try {
+    return (await sql.query(`SHOW BACKUP FROM ${sqlName(name)}`))[0];
+  } catch (error) {
+    if (error instanceof SqlFailure && /unknown database/i.test(error.message)) return undefined;
+    throw error;
+  }
+}
 
 /** Returns the tables with data that a database has now. A materialized view makes its own data anew. */
 export const tablesOf = async (sql: ClusterSql, { name, id }: Database): Promise<string[]> =>
@@ -61,7 +69,7 @@ export async function beginSnapshot(database: Database, to: Repository, without:
     }
     const isWhole = bad === null && !hasTwins;
     const answer = await submit(database, isWhole ? null : tables, to);
-    if (!(answer instanceof SqlFailure)) return { snapshot: answer, tables, missing };
+    if (!(answer instanceof SqlFailure)) return { snapshot: answer, id: database.id, tables, missing };
     bad = { tables: await refused(database.name, tables, answer.message, to.sql), why: clause(answer.message) };
     // Views and external tables hold no data, and may be the reason.
     if (bad.tables.length === 0 && !isWhole) throw notCopied(database, bad.why);
