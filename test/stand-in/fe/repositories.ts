@@ -1,6 +1,6 @@
 import { now } from '../process/clock.ts';
 import type { BackupStatement } from './backup-statement.ts';
-import { type BucketFolder, writeObject } from './bucket-access.ts';
+import { askBucket, type BucketFolder, writeObject } from './bucket-access.ts';
 import type { ClusterState } from './cluster-state.ts';
 import type { FrontendProcess } from './frontend-process.ts';
 import type { Table } from './rows.ts';
@@ -35,12 +35,11 @@ type Created = BackupStatement & { readonly kind: 'createRepository' };
 export async function checkRepository(fe: FrontendProcess, statement: Created): Promise<void> {
   const { repository: name, location, params } = statement;
   if (!isBucket({ location, params })) return;
-  const refusal = await writeObject(
-    fe,
-    { location, params },
-    `${folderOf({ name })}/__repo_info`,
-    `{"name":"${name}"}`,
-  );
+  const info = `${folderOf({ name })}/__repo_info`;
+  // A repository that is there is only read (Repository.initRepositoryInternal).
+  const known = await askBucket(fe, { location, params }, 'GET', info).catch(() => null);
+  if (known?.status === 200) return;
+  const refusal = await writeObject(fe, { location, params }, info, `{"name":"${name}"}`);
   if (refusal !== null) throw new SqlError(`Failed to create repository: ${refusal}`);
 }
 
