@@ -66,7 +66,6 @@ export function clusterWithBucket(): void {
 
   beforeEach(async () => {
     starrocks = new FakeBackups();
-    starrocks.uploads = true;
     s3.fault = () => undefined;
     disks = new FeDisks(deployed(desired).hosts);
     Object.assign(play, { release: '4.1.8-70d1c24', deploys: false, keep: 14, id: '1234586577' });

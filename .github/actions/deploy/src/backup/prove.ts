@@ -7,6 +7,7 @@ import { type Partitions, readPartitions } from '../starrocks/backup/partitions.
 import { inProofDatabase, removeLeftProofs } from '../starrocks/backup/proof-database.ts';
 import { type Restored, restoreDatabase } from '../starrocks/backup/restore-database.ts';
 import { type Counted, isUnchanged, type RowCounts } from '../starrocks/backup/row-counts.ts';
+import { samplesOf } from '../starrocks/backup/samples.ts';
 import { clause } from '../starrocks/sql-reader.ts';
 import type { BucketRun } from './bucket-run.ts';
 import { checkBeforeRestore, markDamaged } from './check-backups.ts';
@@ -31,7 +32,11 @@ export async function prove(run: BucketRun, backup: Manifest & Partial<Backup>, 
   try {
     return await bringSampleBack(run, backup, repository);
   } catch (error) {
-    if (!(error instanceof DeployError) || error.problem.code !== 'E_ROWS_LOST') throw error;
+    if (!(error instanceof DeployError) || error.problem.code !== 'E_ROWS_LOST') {
+      // Files that were lost since the check may be the reason.
+      run.checked.delete(name);
+      throw error;
+    }
     run.problems.push(error.problem);
     // The check has left a mark of its own.
     if (error.problem.step !== 'check') await markDamaged(run, name, clause(error.problem.message));
@@ -44,7 +49,7 @@ async function bringSampleBack(run: BucketRun, backup: Manifest, repository: str
   const { bucket, sql } = run.connected;
   run.doing('choosing tables to bring back');
   const counts: Counts = JSON.parse(await bucket.read(`${name}/${OBJECTS.rows}`));
-  const samples = chooseSample(await samplesOf(run, counts), name, run.freeBytes);
+  const samples = chooseSample(await samplesOf({ sql, bucket }, backup, counts), name, run.freeBytes);
   const copied = databases[samples[0]?.database ?? ''];
   if (samples[0] === undefined || copied === undefined) throw nothingToCompare(name);
   const { database: from } = samples[0];
@@ -72,30 +77,6 @@ async function bringSampleBack(run: BucketRun, backup: Manifest, repository: str
 export async function removeLeft(run: BucketRun): Promise<void> {
   const { bucket, sql } = run.connected;
   run.notes.push(...(await removeLeftProofs({ sql, bucket, beatMs: run.beatMs }, what => run.doing(what))));
-}
-
-/** Returns what has rows in the backup, and still is in the cluster. */
-async function samplesOf({ connected: { sql } }: BucketRun, counts: Counts): Promise<Sample[]> {
-  const found: Sample[] = [];
-  for (const [database, tables] of Object.entries(counts)) {
-    const now = await readPartitions(sql, database);
-    for (const [table, partitions] of Object.entries(tables)) {
-      for (const [partition, counted] of Object.entries(partitions)) {
-        const there = now.get(table)?.get(partition);
-        if (there === undefined || counted[1] === 0) continue;
-        const unchanged = isUnchanged(there, counted);
-        // The only partition of a table without partitions has the name of the table.
-        found.push({
-          database,
-          table,
-          partition: partition === table ? null : partition,
-          bytes: there.bytes,
-          unchanged,
-        });
-      }
-    }
-  }
-  return found;
 }
 
 const countedOf = ({ database, table, partition }: Sample, counts: Counts): Counted | undefined =>

@@ -1,20 +1,8 @@
-import type { BackupBucket } from './backup-bucket.ts';
 import { Losses } from './check-files.ts';
 import { type Listed, writeFileList } from './file-list.ts';
 import type { FileList } from './manifest.ts';
 import type { RowCounts } from './row-counts.ts';
-
-/** StarRocks' `__info` file, as far as it tells where files are (BackupJobInfo.toJson). It names no file. */
-interface Info {
-  readonly id: number;
-  readonly backup_objects: Readonly<Record<string, { readonly id: number; readonly partitions: ByName<Partition> }>>;
-}
-type ByName<T> = Readonly<Record<string, T>>;
-interface Partition {
-  readonly version: number;
-  readonly indexes: ByName<{ readonly tablets: ByName<unknown> }>;
-  readonly subPartitions?: ByName<Partition>;
-}
+import { readSnapshotInfo, versionsIn } from './snapshot-info.ts';
 
 /**
  * Lists the objects of a snapshot, and writes the list into the folder of its backup. The list cannot know what was lost
@@ -29,10 +17,11 @@ export async function listSnapshot(listed: Listed, counts: RowCounts): Promise<F
     const id = Number(/\/__(\d+)\/[^/]+$/.exec(name)?.[1]);
     if (tablets.get(id) !== true) tablets.set(id, name.includes('.dat.'));
   });
-  const info = await readInfo(listed.bucket, listed.snapshot);
+  const info = await readSnapshotInfo(listed.bucket, listed.snapshot);
   const gaps = new Losses();
   if (info === null) gaps.add({ table: null, count: 1, first: '__info is missing or cannot be read' });
   if (!hasMeta) gaps.add({ table: null, count: 1, first: '__meta is missing' });
+  const versions = info && versionsIn(info);
   const folders: [string, string][] = [];
   for (const [table, { id, partitions }] of Object.entries(info?.backup_objects ?? {})) {
     folders.push([table, `__ss_content/__db_${info?.id}/__tbl_${id}/`]);
@@ -42,20 +31,13 @@ export async function listSnapshot(listed: Listed, counts: RowCounts): Promise<F
       const lost = ids.filter(tablet => !tablets.has(tablet));
       const [version, rows = 0] = counts[table]?.[name] ?? [];
       if (lost.length > 0) gaps.add({ table, count: lost.length, first: `the tablet ${lost[0]} is missing` });
-      else if (rows > 0 && version === partition.version && !ids.some(tablet => tablets.get(tablet)))
+      else if (
+        rows > 0 &&
+        version === versions?.get(table)?.get(name)?.version &&
+        !ids.some(tablet => tablets.get(tablet))
+      )
         gaps.add({ table, count: 1, first: `the data files of the partition ${name} are missing` });
     }
   }
   return { ...list, folders: Object.fromEntries(folders), gaps: gaps.all };
-}
-
-async function readInfo(bucket: BackupBucket, snapshot: string): Promise<Info | null> {
-  const { value: [file] = [] } = await bucket.snapshotObjects(snapshot, '__info_').next();
-  if (file === undefined) return null;
-  const text = await bucket.readOfSnapshot(snapshot, file.name);
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
-  }
 }
