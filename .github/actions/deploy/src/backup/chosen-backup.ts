@@ -1,33 +1,8 @@
 import { someNames } from '#compiler/diagnostics/counted.ts';
 import { DeployError } from '../error.ts';
 import { covers } from '../starrocks/backup/chosen-databases.ts';
-import type { Backup } from '../starrocks/backup/manifest.ts';
+import { type Backup, isLost } from '../starrocks/backup/manifest.ts';
 import type { BucketRun } from './bucket-run.ts';
-
-/**
- * Returns the backup that a person means.
- * @param all the newest first
- * @param name '' for the newest with data: after the loss of a cluster, a schedule may have backed up the new and empty one
- * @throws DeployError E_RESTORE if it is not there
- */
-export function chosenBackup(all: readonly Backup[], name: string): Backup {
-  const whole = all.find(({ cluster_snapshot: path }) => path !== undefined);
-  if (whole !== undefined) throw onlyByStarRocks(whole);
-  const found = all.find(one => (name === '' ? Object.keys(one.databases).length > 0 : one.name === name));
-  if (found !== undefined) return found;
-  throw new DeployError({
-    code: 'E_RESTORE',
-    message: name === '' ? 'The bucket has no backup of this cluster.' : `The bucket has no backup ${name}.`,
-    hint: '`npm run backup -- --list` shows the backups. Check `backup.location` in cluster.yaml, and the name of the cluster.',
-  });
-}
-
-const onlyByStarRocks = ({ cluster_snapshot: path }: Backup): DeployError =>
-  new DeployError({
-    code: 'E_RESTORE',
-    message: `The data of this cluster is on object storage, so there is only a snapshot of the whole cluster, in ${path}.`,
-    hint: 'For a table dropped since yesterday, try RECOVER TABLE. For a lost cluster, follow "Restore the cluster" on StarRocks\' page "Cluster Snapshot".',
-  });
 
 /**
  * Returns the backup that a person means. Without a name, that is the newest of this cluster. A cluster that has none, as
@@ -48,6 +23,8 @@ export async function chooseBackup(run: BucketRun, from: string, among?: (one: B
   const fitting = among === undefined ? withData.filter(one => covers(one.chosen, wanted)) : all.filter(among);
   const found = name === '' ? newest(fitting.length > 0 ? fitting : withData) : all.find(one => one.name === name);
   if (found === undefined) throw notThere(run, name);
+  const lost = all.slice(0, all.indexOf(found)).find(isLost);
+  if (lost !== undefined && name === '') run.undone.push(`The newer backup ${lost.name} has lost its manifest.`);
   if (found.foreign === true && source === undefined)
     run.notes.push(
       `Another cluster of this name, or an earlier one on these machines, has made the backup ${found.name}.`,
@@ -81,3 +58,10 @@ function notThere({ options: { source } }: BucketRun, name: string): DeployError
         : 'Write `backup.location` of the other cluster, a slash and its name. `npm run restore` with only `--from` shows its backups.',
   });
 }
+
+const onlyByStarRocks = ({ cluster_snapshot: path }: Backup): DeployError =>
+  new DeployError({
+    code: 'E_RESTORE',
+    message: `The data of this cluster is on object storage, so there is only a snapshot of the whole cluster, in ${path}.`,
+    hint: 'For a table dropped since yesterday, try RECOVER TABLE. For a lost cluster, follow "Restore the cluster" on StarRocks\' page "Cluster Snapshot".',
+  });

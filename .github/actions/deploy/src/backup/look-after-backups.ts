@@ -2,11 +2,12 @@ import { flawOf } from '../starrocks/backup/manifest.ts';
 import { surplus } from '../starrocks/backup/surplus.ts';
 import type { BucketRun } from './bucket-run.ts';
 import { checkBackup } from './check-backups.ts';
+import { deleteLeft } from './delete-left.ts';
 import { deleteOld } from './delete-old.ts';
 import { tellPrometheus } from './tell-prometheus.ts';
 
 /**
- * Ends a run: checks the files of every backup that stays, deletes the others, and tells Prometheus.
+ * Ends a run: checks the files of every backup that stays, deletes the others and what failed runs left, and tells Prometheus.
  * @throws DeployError E_STORAGE if a backup cannot be checked; nothing is deleted then
  */
 export async function lookAfterBackups(run: BucketRun): Promise<void> {
@@ -25,5 +26,6 @@ export async function lookAfterBackups(run: BucketRun): Promise<void> {
   // The bucket may lack the mark of a damaged backup.
   const isBad = run.problems.some(({ code }) => code === 'E_ROWS_LOST');
   if (!isBad) await deleteOld(run, keep);
+  await deleteLeft(run);
   await tellPrometheus(run);
 }

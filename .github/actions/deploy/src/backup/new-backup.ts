@@ -23,7 +23,7 @@ export async function freeName({ connected: { bucket } }: BucketRun, begun: Date
 type About = Pick<Manifest, 'name' | 'repository' | 'missing' | 'metadata' | 'chosen' | 'cluster_snapshot'>;
 
 /** They come and go after the manifest. */
-const LATER: readonly string[] = [OBJECTS.manifest, OBJECTS.copy, OBJECTS.proof, OBJECTS.damaged];
+const LATER: readonly string[] = [OBJECTS.manifest, OBJECTS.copy, OBJECTS.done, OBJECTS.proof, OBJECTS.damaged];
 
 /**
  * Lists the files of a backup and writes its manifest: with that, it exists. Then finds it again as any other run would, and
@@ -52,7 +52,7 @@ export async function concludeBackup(
     ...{ format: FORMAT, cluster, cluster_id: run.clusterId, release: run.release, ...about },
     ...{ databases: Object.fromEntries(databases), objects },
   });
-  const found = (await run.backups()).find(one => one.name === name && one.foreign !== true);
+  const found = (await run.backups()).find(one => one.name === name && one.cluster_id === run.clusterId);
   if (found === undefined) {
     throw new DeployError({
       code: 'E_STORAGE',

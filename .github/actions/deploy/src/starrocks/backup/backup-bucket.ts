@@ -5,6 +5,9 @@ import {
   type Backup,
   type Damage,
   isBackupName,
+  isLost,
+  isOfLaterRelease,
+  lostManifest,
   type Manifest,
   OBJECTS,
   readManifest,
@@ -107,8 +110,7 @@ export class BackupBucket {
     const all = new Set(await this.names(''));
     const folders = [...new Set([...all].map(name => name.replace(/\/.*/s, '')))].filter(isBackupName);
     const has = (folder: string, object: string): boolean => all.has(`${folder}/${object}`);
-    const isWritten = (folder: string): boolean =>
-      has(folder, OBJECTS.manifest) || (has(folder, OBJECTS.copy) && !has(folder, OBJECTS.deleted));
+    const isWritten = (folder: string): boolean => hasBackup(object => has(folder, object));
     const written = folders.filter(isWritten).toReversed();
     const read = async (folder: string): Promise<Backup | null> => {
       const { manifest, fault } = await this.manifestOf(folder);
@@ -120,7 +122,7 @@ export class BackupBucket {
     return {
       // A folder that somebody has copied is no other backup.
       backups: found.flatMap((one, at) => (one !== null && one.name === written[at] ? one : [])),
-      unreadable: written.filter((folder, at) => found[at]?.name !== folder),
+      unreadable: written.filter((folder, at) => found[at]?.name !== folder || isLost(found[at])),
       unfinished: folders.filter(folder => !isWritten(folder) && !has(folder, OBJECTS.deleted)),
     };
   }
@@ -131,14 +133,23 @@ export class BackupBucket {
     const text = await this.find(`${name}/${OBJECTS.manifest}`);
     const copy = await this.find(`${name}/${OBJECTS.copy}`);
     const saved = readManifest(copy ?? '');
-    if (saved === null || text === copy) return { manifest: readManifest(text ?? ''), fault: null };
-    return { manifest: saved, fault: `${OBJECTS.manifest} ${text === null ? 'is missing' : 'has changed'}` };
+    const fault = `${OBJECTS.manifest} ${text === null ? 'is missing' : 'has changed'}`;
+    if (saved !== null && text !== copy) return { manifest: saved, fault };
+    const manifest = readManifest(text ?? '');
+    if (manifest !== null || isOfLaterRelease(text ?? copy ?? '')) return { manifest, fault: null };
+    // Another run may have retired it meanwhile.
+    const left = await this.names(`${name}/`);
+    const isGone = !hasBackup(object => left.includes(`${name}/${object}`));
+    return isGone
+      ? { manifest: null, fault: null }
+      : { manifest: lostManifest(name), fault: `${fault}, and has no copy` };
   }
 
   /** With this, the backup exists. */
   async writeManifest(manifest: Manifest): Promise<void> {
     const text = `${JSON.stringify(manifest, null, 1)}\n`;
     for (const object of [OBJECTS.manifest, OBJECTS.copy]) await this.write(`${manifest.name}/${object}`, text);
+    await this.write(`${manifest.name}/${OBJECTS.done}`, '\n');
   }
 
   /**
@@ -173,6 +184,10 @@ export class BackupBucket {
     }
   }
 }
+
+/** Whether a folder with these objects holds a backup, be it without its manifest. */
+const hasBackup = (has: (object: string) => boolean): boolean =>
+  has(OBJECTS.manifest) || (!has(OBJECTS.deleted) && [OBJECTS.copy, OBJECTS.done, OBJECTS.proof].some(has));
 
 /** A mark counts, whatever it says. */
 function readDamage(text: string): Damage {

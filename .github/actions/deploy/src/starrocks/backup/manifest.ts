@@ -121,6 +121,8 @@ export const OBJECTS = {
   catalog: 'definitions.json',
   /** Tells that the manifest was lost or changed, and what it said. */
   copy: 'manifest.copy.json',
+  /** Comes after the manifest, and so tells a backup that has lost both from a run that was interrupted. */
+  done: 'done',
   /** Is there while nobody may rely on the backup. */
   damaged: 'damaged.json',
   /** The beginning of the names of several objects. */
@@ -144,6 +146,18 @@ export const snapshotsOf = ({ databases }: Manifest): string[] =>
 
 /** Repositories have names without hyphens. */
 export const repositoryName = (cluster: string): string => `backup_${cluster.replaceAll('-', '_')}`;
+
+/** Stands for a manifest that is lost with its copy. Nobody knows what the backup held. */
+export const lostManifest = (name: string): Manifest => ({
+  ...{ format: FORMAT, name, cluster: '', release: '', repository: '' },
+  ...{ databases: {}, objects: [], missing: [] },
+});
+
+export const isLost = ({ cluster }: Manifest): boolean => cluster === '';
+
+/** Whether a later release has written this manifest. */
+export const isOfLaterRelease = (text: string): boolean =>
+  Number(/^\s*\{\s*"format":\s*(\d+)/.exec(text)?.[1]) > FORMAT;
 
 /** @returns null if it is no manifest that this release can read */
 export function readManifest(text: string): Manifest | null {

@@ -1,0 +1,57 @@
+import { plural, someNames } from '#compiler/diagnostics/counted.ts';
+import { DeployError } from '../error.ts';
+import { begunIn, snapshotsOf } from '../starrocks/backup/manifest.ts';
+import { begunAt } from '../starrocks/backup/snapshot-job.ts';
+import { stillNeeded } from '../starrocks/backup/unfinished.ts';
+import { withOwners } from '../starrocks/backup/whose-backup.ts';
+import { isRunning } from '../starrocks/backup-jobs.ts';
+import type { BucketRun } from './bucket-run.ts';
+
+/** Another cluster notes a snapshot a moment after it has begun it, and one that runs release 0.3.0 notes none. */
+const OF_OTHERS_MS = 86_400_000;
+
+/**
+ * Deletes the snapshots and folders that belong to no backup, and with which no run goes on. Snapshots that this program has
+ * not named stay. If that fails, the next run tries again.
+ */
+export async function deleteLeft(run: BucketRun): Promise<void> {
+  const { bucket } = run.connected;
+  run.doing('deleting what failed runs have left');
+  try {
+    const { snapshots, folders } = await findLeft(run, new Date());
+    for (const snapshot of snapshots) await bucket.deleteSnapshot(snapshot);
+    for (const folder of folders) await bucket.remove(...(await bucket.names(`${folder}/`)));
+    if (snapshots.length > 0)
+      run.advice.push(
+        `${plural(snapshots.length, 'snapshot of failed runs was', 'snapshots of failed runs were')} deleted.`,
+      );
+  } catch (error) {
+    if (!(error instanceof DeployError) || run.options.signal.aborted) throw error;
+    run.notes.push(`The files of failed runs stay until the next run. ${error.problem.message}`);
+  }
+}
+
+/**
+ * A snapshot is first a running job, then in a note, then in a manifest. Asking in this order, after the candidates, misses
+ * none that another run hands on meanwhile.
+ */
+async function findLeft(run: BucketRun, now: Date): Promise<{ snapshots: string[]; folders: string[] }> {
+  const { bucket, sql } = run.connected;
+  const [all, { unfinished: begun }] = [await bucket.snapshots(), await bucket.contents()];
+  const running = (await sql.query('SHOW BACKUP')).filter(isRunning).map(job => job['SnapshotName']);
+  const noted = await stillNeeded(bucket, now);
+  const { backups, unreadable, unfinished } = await bucket.contents();
+  const needed = new Set([...running, ...noted.snapshots, ...backups.flatMap(snapshotsOf)]);
+  const isShared = withOwners(backups, run.identity).some(({ foreign }) => foreign);
+  const isOver = (since: Date | null) =>
+    since !== null && (!isShared || now.getTime() - since.getTime() > OF_OTHERS_MS);
+  const snapshots = all.filter(name => !needed.has(name) && isOver(begunAt(name)));
+  const folders = begun.filter(
+    name => unfinished.includes(name) && !noted.names.has(name) && isOver(begunIn({ name })),
+  );
+  if (unreadable.length === 0 || snapshots.length === 0) return { snapshots, folders };
+  run.advice.push(
+    `No manifest names ${someNames(snapshots, 2)}, but ${someNames(unreadable, 2)} may need that, so it stays.`,
+  );
+  return { snapshots: [], folders };
+}
