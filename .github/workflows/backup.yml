@@ -5,10 +5,6 @@ on:
   schedule:
     - cron: '23 1 * * *'
   workflow_dispatch:
-    inputs:
-      databases:
-        description: Only these databases, separated by commas. Empty for those of cluster.yaml
-        type: string
 permissions: {}
 jobs:
   clusters:
@@ -62,7 +58,6 @@ jobs:
         with:
           mode: backup
           cluster-name: ${{ matrix.cluster }}
-          databases: ${{ inputs.databases }}
           ssh-key: ${{ secrets.SSH_PRIVATE_KEY }}
           ssh-passphrase: ${{ secrets.SSH_PASSPHRASE }}
           starrocks-password: ${{ secrets.STARROCKS_PASSWORD }}
