@@ -1,0 +1,115 @@
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { exitCode } from '#deploy/cli/terminal-options.ts';
+import type { RunReport } from '#deploy/report/run-report.ts';
+import { describeInLab } from '../lab/describe-in-lab.ts';
+import { type Lab, startLab } from '../lab/lab.ts';
+import { storyRelease } from '../lab/real-images.ts';
+import { importStarRocks, QUICK } from '../lab/starrocks-images.ts';
+import { type S3Server, startS3 } from '../sandbox/s3.ts';
+import { Cluster, problemsOf } from './cluster.ts';
+
+const version = storyRelease('4.1.8');
+
+/** The tests build on one another. */
+describeInLab('a spoilt backup never ends with exit code 0', () => {
+  let lab: Lab;
+  let cluster: Cluster;
+  let s3: S3Server;
+  let [older, newer, snapshot] = ['', '', ''];
+
+  const sql = (statement: string) => cluster.sql(cluster.host(0), statement);
+  const told = (report: RunReport): string => JSON.stringify([report.problems, report.dangers, report.findings]);
+
+  const foundCluster = async (keep: number): Promise<void> => {
+    const backup = {
+      ...{ location: 's3://backups/lab', properties: { 'aws.s3.endpoint': s3.endpoint }, keep },
+      secrets: { 'aws.s3.access_key': 'BACKUP_ID', 'aws.s3.secret_key': 'BACKUP_KEY' },
+    };
+    cluster.declare({ more: { backup } });
+    await cluster.deploy();
+  };
+
+  /** @returns the name of the backup */
+  const backUp = async (): Promise<string> => {
+    const report = await cluster.run('backup');
+    expect([exitCode(report), problemsOf(report)], told(report)).toEqual([0, []]);
+    return /\d{8}T\d{6}Z/.exec(report.headline ?? '')?.[0] ?? '';
+  };
+
+  /** Names of the backups that have a manifest, the oldest first. */
+  const kept = (): string[] =>
+    s3
+      .objects()
+      .flatMap(name => /(\w+)\/manifest\.json\._S3rver_object$/.exec(name)?.[1] ?? [])
+      .sort();
+
+  beforeAll(async () => {
+    lab = await startLab({ hosts: 1, docker: true });
+    await importStarRocks(lab, version, { ...QUICK, STANDIN_TABLES: 'none' });
+    cluster = new Cluster(lab, { version });
+    // The machine reaches this one at the first address of its network.
+    s3 = await startS3({ address: lab.subnet.replace('.0/24', '.1'), bucket: 'backups' });
+    cluster.project.env = { BACKUP_ID: s3.keys.access_key, BACKUP_KEY: s3.keys.secret_key };
+  });
+
+  afterAll(async () => {
+    await s3?.stop();
+    cluster?.remove();
+    await lab?.stop();
+  });
+
+  it('begins with two whole backups', async () => {
+    await foundCluster(2);
+    await sql('CREATE DATABASE sales');
+    await sql('CREATE TABLE IF NOT EXISTS sales.orders (id BIGINT) PROPERTIES ("replication_num" = "1")');
+    await sql('INSERT INTO sales.orders VALUES (7)');
+    [older, newer] = [await backUp(), await backUp()];
+    snapshot = (await sql('SHOW BACKUP FROM sales'))[0]?.['SnapshotName'] ?? '';
+    const status = await cluster.run('status');
+    expect(exitCode(status), told(status)).toBe(0);
+  });
+
+  it.each([
+    ['a data file', String.raw`\.dat\.`],
+    ['another file', String.raw`\.dcgs_snapshot\.`],
+    ['a whole tablet', String.raw`/__idx_\d+/__\d+/`],
+  ])('without %s, a restore begins nothing and names the older backup', async (_, files) => {
+    const bringBack = s3.lose(new RegExp(`__ss_${snapshot}/.*${files}`));
+    const restored = await cluster.project.restore('sales.orders');
+    expect([exitCode(restored), restored.problems]).toMatchObject([1, [{ code: 'E_ROWS_LOST' }]]);
+    expect(told(restored)).toMatch(new RegExp(`${newer} is damaged: in sales.orders, .* is missing.*--from ${older}`));
+    expect(await sql('SHOW RESTORE FROM sales')).toEqual([]);
+    const status = await cluster.run('status');
+    expect([exitCode(status), told(status)]).toEqual([2, expect.stringContaining(`${newer}, is damaged`)]);
+    bringBack();
+    s3.lose(/damaged\.json/);
+  });
+
+  it('without its manifest, it is named, and the next backup keeps the older one in its place', async () => {
+    s3.lose(new RegExp(String.raw`${newer}/manifest\.json`));
+    const status = await cluster.run('status');
+    expect([exitCode(status), told(status)]).toEqual([2, expect.stringContaining('manifest.json is missing')]);
+    const next = await cluster.run('backup');
+    expect([exitCode(next), told(next)]).toEqual([1, expect.stringContaining(`${newer} is damaged`)]);
+    expect(kept()).toEqual([older, expect.any(String)]);
+  });
+
+  it('of a foreign cluster, it is not the newest of this one, comes back, and is never deleted', async () => {
+    const before = kept();
+    await cluster.wipe();
+    await foundCluster(1);
+    const status = await cluster.run('status');
+    expect([exitCode(status), status.findings], told(status)).toMatchObject([
+      2,
+      [{ kind: 'no-new-backup', found: 'none' }],
+    ]);
+    const restored = await cluster.project.restore('sales');
+    expect([problemsOf(restored), told(restored)]).toEqual([
+      [],
+      expect.stringContaining('Another cluster of this name'),
+    ]);
+    expect(await sql('SELECT COUNT(DISTINCT id) AS found FROM sales.orders WHERE id <= 99')).toEqual([{ found: '1' }]);
+    const own = await backUp();
+    expect(kept()).toEqual([...before, own]);
+  });
+});
