@@ -59,16 +59,21 @@ function wordsOf(command: string, options: readonly string[]): string[] {
 }
 
 /** Runs `starrocks-ha backup`, or `restore`. */
-function run(command: string, ...options: readonly string[]): Promise<{ code: number; stdout: string }> {
+function runWith(
+  keys: object,
+  command: string,
+  ...options: readonly string[]
+): Promise<{ code: number; stdout: string }> {
   const words = wordsOf(command, options);
   return new Promise(done =>
-    execFile(process.execPath, words, { env: { PATH: process.env['PATH'], ...KEYS } }, (error, stdout, stderr) => {
+    execFile(process.execPath, words, { env: { PATH: process.env['PATH'], ...keys } }, (error, stdout, stderr) => {
       said += stdout + stderr;
       done({ code: Number(error?.code ?? 0), stdout });
     }),
   );
 }
 
+const run = (command: string, ...options: readonly string[]) => runWith(KEYS, command, ...options);
 const backup = (...options: readonly string[]) => run('backup', ...options);
 
 const listed = async (): Promise<Manifest[]> => JSON.parse((await backup('--list', '--json')).stdout);
@@ -89,7 +94,7 @@ it('leaves none if its runner is killed, and the next run goes on with the snaps
   const [begun] = await cluster.sql(cluster.host(1), 'SHOW BACKUP');
   const { code, stdout } = await backup();
   expect([code, stdout], said).toEqual([0, expect.stringContaining('lab: backed up 1 database with 1 table')]);
-  expect(stdout).toMatch(/when an interrupted run began to copy it/);
+  expect(stdout).toMatch(/This run completed the backup \w+, which is as of/);
   const [manifest] = await listed();
   expect(Object.values(manifest?.databases ?? {}).map(({ snapshot }) => snapshot)).toContain(begun?.['SnapshotName']);
 });
@@ -171,9 +176,25 @@ it('shows the keys in no output, no argument of a process and no log of StarRock
   expect(await watch.end()).toMatchObject({ hits: [] });
 });
 
-it('notices rows that the bucket has lost, although StarRocks calls the restore finished', async () => {
-  s3.lose(/__ss_content\/sales\/orders/);
+it('tells a file that the bucket has lost before it restores anything, and the list and Prometheus know', async () => {
+  const [{ databases = {} } = {}] = await listed();
+  s3.lose(new RegExp(String.raw`__ss_${databases['sales']?.snapshot}/.*\.dat\.`));
   const { code, stdout } = await run('restore', 'sales.orders');
   expect([code, stdout]).toEqual([1, expect.stringContaining('E_ROWS_LOST')]);
-  expect(stdout).toContain('sales.orders_restored is not whole: partition orders has 0 of 1 rows.');
+  expect(stdout).toMatch(/Nothing was restored, because the backup \w+ is damaged: in sales\.orders/);
+  expect((await backup('--list')).stdout).toContain('DAMAGED: in sales.orders');
+  const told = await cluster.host(1).run(`cat ${cluster.host(1).deployDir}/conf/prometheus/backups.yml`);
+  expect(told.stdout).toContain('starrocks_incomplete_backup_timestamp_seconds');
+});
+
+it('brings a table back from the folder of a cluster, with keys that may only read', async () => {
+  const [, { name = '' } = {}] = await listed();
+  const keys = { RESTORE_ACCESS_KEY: s3.reader.access_key, RESTORE_SECRET_KEY: s3.reader.secret_key };
+  const { code, stdout } = await runWith(keys, 'restore', 'sales.orders', '--from', `s3://backups/of/all/lab/${name}`);
+  expect([code, stdout]).toEqual([0, expect.stringContaining(`as sales.orders_restored from the backup ${name}`)]);
+  expect([await rowsOf('sales.orders_restored'), await cluster.sql(cluster.host(0), 'SHOW REPOSITORIES')]).toEqual([
+    '1',
+    [],
+  ]);
+  expect(said).not.toContain(keys.RESTORE_SECRET_KEY);
 });
