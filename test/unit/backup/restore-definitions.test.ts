@@ -153,6 +153,9 @@ describe('a restore ends as `differs`, and names', () => {
     await run();
     expect(await afterLoss()).toEqual([
       'The routine load sales.from_kafka did not come back; it was paused. It wrote into orders, and stood at {"0":"499"}.',
+      expect.stringMatching(
+        /^The offsets of the routine loads of sales are as of .* UTC, and its rows as of .* UTC\.$/,
+      ),
     ]);
     expect(sent(/^CREATE ROUTINE/)).toEqual([]);
   });

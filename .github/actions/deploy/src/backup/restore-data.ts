@@ -2,10 +2,10 @@ import { plural } from '#compiler/diagnostics/counted.ts';
 import { DeployError } from '../error.ts';
 import { refusalText } from '../starrocks/backup/definitions/change.ts';
 import { heldNotes } from '../starrocks/backup/definitions/table-settings.ts';
-import type { Backup } from '../starrocks/backup/manifest.ts';
+import { type Backup, begunIn } from '../starrocks/backup/manifest.ts';
 import { finishRestore, type Restored, restoreDatabase } from '../starrocks/backup/restore-database.ts';
-import { besideOf } from '../starrocks/backup/restore-plan.ts';
-import type { BucketRun } from './bucket-run.ts';
+import { besideOf, isBeside } from '../starrocks/backup/restore-plan.ts';
+import { type BucketRun, timeText } from './bucket-run.ts';
 import { markDamaged, otherBackupHint } from './check-backups.ts';
 import { lostRows } from './lost-rows.ts';
 import { type Kept, settingsOf } from './restore-definitions.ts';
@@ -31,6 +31,7 @@ export async function restoreData(run: BucketRun, step: RestoreStep, origin: Ori
     await run.each([plan], 'E_RESTORE', async () => {
       restored = await (isBegun ? finishRestore : restoreDatabase)(plan, counts, { ...to, replicas });
       tellExpiry(run, step, origin, restored);
+      tellOffsets(run, step, origin);
       await tellRows(run, step, origin, restored);
       return resultOf(restored);
     });
@@ -50,6 +51,13 @@ function tellExpiry(run: BucketRun, { plan }: RestoreStep, { kept }: Origin, { h
   const saved = new Map(settingsOf(kept, plan).map(({ table, expiry }) => [table, expiry]));
   for (const [table, expiry] of held)
     run.notes.push(...heldNotes({ database: plan.to, table }, { ...saved.get(table), ...expiry }));
+}
+
+/** A backup that went on a day later may have begun a snapshot anew. */
+function tellOffsets(run: BucketRun, { plan }: RestoreStep, { backup, kept }: Origin): void {
+  if (isBeside(plan) || !kept.definitions.loads.some(({ database }) => database === plan.from)) return;
+  const [read, copied] = [begunIn(backup).toISOString(), plan.as_of].map(timeText);
+  run.notes.push(`The offsets of the routine loads of ${plan.from} are as of ${read}, and its rows as of ${copied}.`);
 }
 
 async function tellRows(
