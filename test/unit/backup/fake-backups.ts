@@ -47,8 +47,6 @@ export class FakeBackups {
   readonly #written = new Map<string, boolean>();
   #asked = 0;
   #partitions = 0;
-  /** Jobs write their files into the bucket. */
-  uploads = false;
   /** Further rows of partitions_meta, by database. */
   readonly partitions: Record<string, SqlRow[]> = {};
   readonly restores = new Map<string, SqlRow[]>();
