@@ -1,4 +1,4 @@
-import { isMap, isScalar, isSeq, parseDocument, visit } from 'yaml';
+import { isMap, isScalar, parseDocument, visit } from 'yaml';
 import type { Finding } from '../diagnostics/finding.ts';
 import { type CharacterName, nameCharacter } from './character-name.ts';
 import type { Span } from './span.ts';
@@ -15,8 +15,8 @@ const foreign = /[^\t-\r -~]/gu;
 export const FILE_KEYS: readonly string[] = ['fe_files', 'be_files', 'alertmanager_files'];
 
 /**
- * Finds characters that cluster.yaml may not contain. Comments, names of anchors and of databases, and the text of files
- * may be in any language.
+ * Finds characters that cluster.yaml may not contain. Comments, names of anchors, and the text of files may be in any
+ * language.
  */
 export function checkCharacters(text: string): Finding[] {
   const anywhere = matches(text, forbidden, 0);
@@ -63,7 +63,7 @@ function matches(text: string, wanted: RegExp, offset: number): ForeignCharacter
 
 /** @param found in the order of the file */
 function outsideOfFiles(text: string, found: readonly ForeignCharacter[]): ForeignCharacter[] {
-  const free = [...fileTexts(text), ...databaseNames(text)].toSorted((a, b) => a.start - b.start);
+  const free = fileTexts(text);
   let next = 0;
   return found.filter(({ at }) => {
     while ((free[next]?.end ?? Number.POSITIVE_INFINITY) <= at.start) next += 1;
@@ -85,15 +85,6 @@ export function fileTexts(text: string): Span[] {
     },
   });
   return found;
-}
-
-/** Returns the places of the entries of `backup.databases`. */
-function databaseNames(text: string): Span[] {
-  if (!text.includes('databases')) return [];
-  const list = parseDocument(text, { uniqueKeys: false, resolveKnownTags: false }).getIn(['backup', 'databases']);
-  return (isSeq(list) ? list.items : []).flatMap(name =>
-    isScalar(name) && name.range ? [{ start: name.range[0], end: name.range[1] }] : [],
-  );
 }
 
 function outsideOfComments(text: string): ForeignCharacter[] {

@@ -28,7 +28,7 @@ it('the place of backups reaches the Action, and no machine', () => {
 
 it('databases can be chosen', () => {
   const choosing = (list: string) => file(bucket.replace('{ ', `{ databases: ${list}, `));
-  expect(compiledQuietly(choosing('[sales, 明细, sales]')).clusterJson.backup?.databases).toEqual(['sales', '明细']);
+  expect(compiledQuietly(choosing('[sales, hr-2, sales]')).clusterJson.backup?.databases).toEqual(['sales', 'hr-2']);
   expect(diagnose(choosing('[]'))).toHaveLength(1);
 });
 
