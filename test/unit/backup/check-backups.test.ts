@@ -156,6 +156,15 @@ describe('before a restore', () => {
     });
   });
 
+  it('`all` from a backup of some databases says that it is not all', async () => {
+    await run({ databases: ['hr'] });
+    starrocks.databases = {};
+    expect(await restored({ what: 'all' })).toMatchObject({
+      ...{ outcome: 'differs', problems: [] },
+      dangers: expect.arrayContaining([expect.stringMatching(/was made of hr only\.$/)]),
+    });
+  });
+
   it('digests that all have changed are those of a copy into a bucket that encrypts', async () => {
     const backup = await backUp();
     const { files } = backup.databases['sales'] ?? {};

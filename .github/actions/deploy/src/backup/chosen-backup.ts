@@ -30,7 +30,7 @@ export async function chooseBackup(run: BucketRun, from: string, among?: (one: B
       `Another cluster of this name, or an earlier one on these machines, has made the backup ${found.name}.`,
     );
   if (among === undefined && !covers(found.chosen, wanted))
-    run.notes.push(`The backup ${found.name} was made of ${someNames(found.chosen ?? [], 5)} only.`);
+    run.undone.push(`The backup ${found.name} was made of ${someNames(found.chosen ?? [], 5)} only.`);
   return found;
 }
 

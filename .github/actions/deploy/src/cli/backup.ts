@@ -3,7 +3,6 @@ import { contentText, listText } from '../backup/list-text.ts';
 import { rulesOf } from '../backup/tell-prometheus.ts';
 import { DeployError } from '../error.ts';
 import { readDesired } from '../repository/desired.ts';
-import { ALL } from '../starrocks/backup/restore-plan.ts';
 import { canAsk } from './ask.ts';
 import { lastReportInTerminal, runInTerminal } from './run-in-terminal.ts';
 import { exitCode, inputOf, type TerminalOptions } from './terminal-options.ts';
@@ -37,8 +36,6 @@ export async function restoreWhat(what: string | undefined, options: BackupOptio
   if (options.metadata === true) return runInTerminal('restore', { ...options, task: 'metadata' });
   if (options.swap === true && what === undefined)
     throw misused('A swap needs the name of the table that it replaces.', 'npm run restore -- sales.orders --swap');
-  if (options.databases !== undefined && what !== ALL)
-    throw misused('Databases are chosen among all.', `npm run restore -- ${ALL} --databases ${options.databases}`);
   if (what !== undefined) return options.swap === true ? swap(what, options) : restoreData(what, options);
   const found = await listBackups(await inputOf('restore', options), process.env);
   process.stdout.write(`${contentText(found, options.from ?? '')}\n`);
