@@ -30,7 +30,7 @@ it('what failed runs have left is deleted, and nothing that somebody needs', asy
   starrocks.begin('running', (await failedRun('running', 3)).snapshot, { state: 'UPLOADING' });
   const note = async (database: string, hours: number) => {
     const { name, snapshot } = await failedRun(database, hours);
-    const snapshots = { [database]: { snapshot, tables: [], missing: [], resumed: false } };
+    const snapshots = { [database]: { snapshot, id: '1', tables: [], missing: [], resumed: false } };
     await BackupNote.take(bucket(), { name, cluster_id: 'another', snapshots });
     return name;
   };
