@@ -6,6 +6,7 @@ import {
   type TestModule,
   type TestSpecification,
 } from 'vitest/node';
+import { isReal } from './lab/real-images.ts';
 
 /** What `.ci/tally.mjs` adds up. */
 export interface TestedFile {
@@ -47,10 +48,12 @@ export class Reporter extends DefaultReporter {
     this.log(` ${seconds} s: ${this.#done} of ${this.#files} files, ${this.#passed} tests passed`);
   }
 
-  /** The whole error comes at the end, which may be far away. */
+  /** The whole error comes at the end, which may be far away. On real StarRocks, each test takes minutes and gets a line. */
   override onTestCaseResult(test: TestCase): void {
     super.onTestCaseResult(test);
-    if (test.result().state === 'failed') this.log(` ${complaintOf(test)}`);
+    const { state } = test.result();
+    if (state === 'failed') this.log(` ${complaintOf(test)}`);
+    else if (isReal) this.log(` ${state} in ${Math.round((test.diagnostic()?.duration ?? 0) / 1000)} s: ${test.name}`);
   }
 
   override printTestModule(module: TestModule): void {
