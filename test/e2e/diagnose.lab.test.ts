@@ -106,14 +106,18 @@ describeInLab('the causes of trouble on real machines', () => {
     await well();
   });
 
-  it('name the way between two machines that is cut', async () => {
+  it('name the way to the leader that is cut', async () => {
     const leader = await cluster.leader();
     const other = lab.hosts.find(one => one !== leader);
     if (other === undefined) throw new Error('there is a follower');
-    await other.run(`ip route add unreachable ${leader.address}/32`);
+    // Both ways are cut: a third FE that reaches all would take the lead, and the BE would be alive again.
+    const routes = async (verb: 'add' | 'del') => {
+      for (const one of lab.hosts) if (one !== other) await other.run(`ip route ${verb} unreachable ${one.address}/32`);
+    };
+    await routes('add');
     await eventually(`${other.address}/starrocks-be`, 'D_BLOCKED');
     const [blocked] = (await diagnoses(`${other.address}/starrocks-be`)).filter(one => one.code === 'D_BLOCKED');
-    await other.run(`ip route del unreachable ${leader.address}/32`);
+    await routes('del');
     expect(blocked?.seen).toContain(`${other.address} cannot reach ${leader.address}:9030 (query_port)`);
     await well();
   });

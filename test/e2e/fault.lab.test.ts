@@ -243,6 +243,8 @@ describeInLab('a cluster of several machines', () => {
       const declare = (entry: object, more: object = {}, hosts = shaped.hosts) =>
         shaped.declare({
           hosts,
+          // By default, the replicas of a dead BE count for 15 minutes.
+          defaults: { fe_conf: { tablet_sched_be_down_tolerate_time_s: '60' } },
           host: host => ({
             labels: { location: rack(host) },
             ...(host === last() ? { be: disks('disk1'), ...entry } : {}),
@@ -270,8 +272,13 @@ describeInLab('a cluster of several machines', () => {
         expect(aside.stdout.trim().split('\n')).toHaveLength(1);
       });
 
+      /** While it balances, StarRocks moves tablets to a new disk within half a minute. */
+      const balance = async (on: boolean) =>
+        shaped.sql(await shaped.leader(), `ADMIN SET FRONTEND CONFIG ("tablet_sched_disable_balance" = "${!on}")`);
+
       it('gives one BE a second disk and restarts that one only', async () => {
         const before = await shaped.containers();
+        await balance(false);
         declare({ be: disks('disk1', 'disk2') });
         await shaped.deploy();
         expect(await shaped.touchedSince(before)).toEqual([`${last().address} starrocks-be`]);
@@ -290,6 +297,7 @@ describeInLab('a cluster of several machines', () => {
         expect(await shaped.touchedSince(before)).toEqual([`${last().address} starrocks-be`]);
         const left = await last().run('ls /data/disk2 && cat /data/disk2.retired');
         expect(left.stdout).toMatch(/^cluster_id\ndata\n.*"cluster":/s);
+        await balance(true);
       });
 
       it('lets a BE begin anew whose disks are empty, once the others have all that it had', async () => {
