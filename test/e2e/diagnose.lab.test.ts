@@ -3,7 +3,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { $ } from 'zx';
 import type { Checked } from '#deploy/diagnose/checks.ts';
 import type { Diagnosis } from '#deploy/diagnose/diagnosis.ts';
+import { quote } from '#deploy/ssh/quote.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
+import { must } from '../lab/hardship.ts';
 import { type Lab, type LabHost, startLab, users } from '../lab/lab.ts';
 import { patience, storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
@@ -231,9 +233,11 @@ describeInLab('the causes of trouble on real machines', () => {
 
   it('can be looked for in the logs of every machine', async () => {
     const { logs } = await cluster.run('logs');
-    for (const { address } of lab.hosts) {
-      const container = logs.find(one => one.name === `${address}/starrocks-fe/container.log`);
-      expect(container?.text).toContain('FE started successfully');
+    for (const one of lab.hosts) {
+      const { text = '' } = logs.find(({ name }) => name === `${one.address}/starrocks-fe/container.log`) ?? {};
+      // A real FE writes so much that its start is no longer among the last lines.
+      const line = text.split('\n').findLast(said => said.includes(' INFO ')) ?? 'no line of the FE';
+      expect(await must(one, `docker logs starrocks-fe 2>&1 | grep -F -m 1 -e ${quote(line)}`)).toBe(line.trim());
     }
   });
 });
