@@ -45,13 +45,20 @@ const write = (m: Machine, path: string, text: string): void => {
 const factsIn = (stdout: string): string => Buffer.from(stdout.trim().replace('seen ', ''), 'base64').toString();
 
 /** Listens on a port of the kernel's choice. */
-async function listener(address: string): Promise<number> {
+async function listen(port: number, address: string): Promise<{ server: Server; port: number }> {
   const server = createServer();
-  servers.push(server);
-  await new Promise<void>(resolve => server.listen(0, address, resolve));
+  await new Promise<void>(resolve => server.listen(port, address, resolve));
   const at = server.address();
   if (at === null || typeof at === 'string') throw new Error('no port');
-  return at.port;
+  return { server, port: at.port };
+}
+
+/** Takes a port that is free on all addresses: for one address, Linux also offers those that other tests hold elsewhere. */
+async function listener(address: string): Promise<number> {
+  const { server: trial, port } = await listen(0, '0.0.0.0');
+  await new Promise(resolve => trial.close(resolve));
+  servers.push((await listen(port, address)).server);
+  return port;
 }
 
 function wanting(m: Machine, query_port: number, address = m.host.address): CompiledHost {
