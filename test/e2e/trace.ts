@@ -10,6 +10,7 @@ import type { RunOptions } from '#deploy/run/run-state.ts';
 import type { Operation } from '#deploy/world/operation.ts';
 import { outcomes } from '#deploy/world/operation.ts';
 import type { World } from '#deploy/world/world.ts';
+import { patience } from '../lab/real-images.ts';
 import { modelView } from './model-view.ts';
 
 /**
@@ -25,7 +26,7 @@ export interface Traced {
 const GONE = 'it is undefined';
 
 /** Time for a node to start, to send a heartbeat and to elect a leader. */
-const REST_MS = 30_000;
+const REST_MS = patience(30_000);
 const POLL_MS = 200;
 
 /**
