@@ -129,7 +129,8 @@ describeInLab('a cluster that changes', () => {
     expect([report.outcome, codesOf(report)]).toEqual(['changed', []]);
     expect(during).toEqual([`restart starrocks-be on ${first.address}`]);
     expect(titlesOf(report)).toContain(`restart starrocks-fe on ${second.address}`);
-    expect(noticedBesides([leader], report)).toEqual([]);
+    // If the restarted FE had come to lead, its successor answers nothing while it takes over (seen: for 5 s).
+    expect(noticedBesides([leader, await cluster.leader()], report)).toEqual([]);
   });
 
   it('restarts no FE while another one hangs', async () => {
