@@ -1,11 +1,5 @@
 import { writeFileSync } from 'node:fs';
-import {
-  DefaultReporter,
-  type SerializedError,
-  type TestCase,
-  type TestModule,
-  type TestSpecification,
-} from 'vitest/node';
+import { DefaultReporter, type TestCase, type TestModule, type TestSpecification } from 'vitest/node';
 import { isReal } from './lab/real-images.ts';
 
 /** What `.ci/tally.mjs` adds up. */
@@ -89,5 +83,8 @@ function complaintOf(test: TestCase): string {
   return `${state}: ${test.fullName}: ${errors.map(line).join('; ')}`;
 }
 
-/** Enough of an error to know the cause where only the end of a log is left. */
-const line = ({ message = '' }: Pick<SerializedError, 'message'>): string => message.replace(/\s+/g, ' ').slice(0, 500);
+/** Enough of an error to know the cause where only the end of a log is left. Messages shorten what was found. */
+function line({ message = '', actual }: { readonly message?: string; readonly actual?: unknown }): string {
+  const found = typeof actual === 'string' && actual !== 'undefined' ? `; found: ${actual}` : '';
+  return `${message}${found}`.replace(/\s+/g, ' ').slice(0, 800);
+}
