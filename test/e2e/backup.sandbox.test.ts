@@ -88,6 +88,11 @@ it('says what it would copy, and that there is no backup yet', async () => {
   expect(s3.objects()).toEqual([]);
 });
 
+it('would copy only the databases that the command line chooses', async () => {
+  const { stdout } = await backup('--dry-run', '--databases', 'sales');
+  expect(stdout).toContain('lab: a backup would copy 1 chosen database to s3://backups/of/all');
+});
+
 it('leaves none if its runner is killed, and the next run goes on with the snapshot', async () => {
   await killedAt(cluster.project, /backing up \w+: uploading/, undefined, 'backup');
   expect(await listed()).toEqual([]);

@@ -97,7 +97,7 @@ async function publish(report: RunReport): Promise<void> {
     interruption: report.interruption === undefined ? '' : interruptionText(report.interruption),
   });
   await summarise(summary(report));
-  if (failsItsJob(report) || report.undone === true) fail(verdict(report));
+  if (failsItsJob(report)) fail(verdict(report));
   if (report.mode === 'drift') await keepDriftIssue(report);
 }
 

@@ -167,6 +167,11 @@ clusterOptions(program.command('backup').description(VERBS.backup.does))
       .implies({ list: true }),
   )
   .option('--prove', 'bring a part of the newest one back, compare it with the original, and delete it again')
+  .addOption(
+    new Option('--databases <names>', 'only these, separated by commas; default: as cluster.yaml says')
+      .argParser(chosen)
+      .conflicts(['list', 'prove']),
+  )
   .option('--dry-run', 'show what would be copied and change nothing')
   .option(...timeouts('lock=3600'))
   .option('--details', 'everything, and not only one screen; a file or a pipe always gets it')
@@ -175,7 +180,15 @@ clusterOptions(program.command('backup').description(VERBS.backup.does))
 
 clusterOptions(program.command('restore').description(VERBS.restore.does))
   .argument('[what]', 'a database, a table as sales.orders, or all; without it, the backups are shown')
-  .option('--from <name>', 'name of the backup; default: the newest')
+  .option(
+    '--from <name>',
+    'name of the backup; default: the newest. For another cluster: s3://BUCKET/FOLDER/CLUSTER[/NAME], with keys in RESTORE_ACCESS_KEY and RESTORE_SECRET_KEY',
+  )
+  .addOption(
+    new Option('--databases <names>', 'with all: only these, separated by commas')
+      .argParser(chosen)
+      .conflicts(['swap', 'metadata']),
+  )
   .addOption(
     new Option('--swap', 'put the table that has come back in the place of the old one, which stays').conflicts('from'),
   )

@@ -36,7 +36,7 @@ const goesOnWithout = ({ steps, problems }: RunReport): boolean =>
 
 /** Whether the job of a workflow fails. No deploy begins after a failed plan, so one that can do most things passes. */
 export const failsItsJob = (report: RunReport): boolean =>
-  isBad(report.outcome) && !(report.mode === 'plan' && wouldDoTheRest(report));
+  report.undone === true || (isBad(report.outcome) && !(report.mode === 'plan' && wouldDoTheRest(report)));
 
 /** Whether the run changed something, or found something that a deploy would do now. */
 export const hasChanges = (report: RunReport): boolean => {
