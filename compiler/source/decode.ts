@@ -32,7 +32,8 @@ export function decodeText(input: string | Uint8Array): string {
   return bare.includes('\n') ? bare : bare.replaceAll('\r', '\n');
 }
 
-function encodingOf(bytes: Uint8Array): string {
+/** Returns the name of the encoding, for a `TextDecoder`. */
+export function encodingOf(bytes: Uint8Array): string {
   const start = String.fromCharCode(...bytes.subarray(0, 4));
   return marked.find(([, first]) => first.test(start))?.[0] ?? 'utf-8';
 }

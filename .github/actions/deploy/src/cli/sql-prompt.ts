@@ -96,8 +96,8 @@ class Memory {
 
   /** The lines since the last time are one statement. */
   join(): void {
-    // In one line, a comment would reach to the end of the statement.
-    const isOne = !this.#lines.some(line => line.includes('--'));
+    // In one line, a comment would reach to the end of the statement, and a body would lose its lines.
+    const isOne = !this.#lines.some(line => /--|#|\$\$/.test(line));
     const fresh = isOne ? [this.#lines.toReversed().join(' ')] : this.#lines;
     this.#statements = [...fresh.filter(text => text !== '' && text !== this.#statements[0]), ...this.#statements];
     this.#lines = [];

@@ -1,15 +1,16 @@
-import { text } from 'node:stream/consumers';
+import { buffer } from 'node:stream/consumers';
 import { readDesired } from '../repository/desired.ts';
 import { dial } from '../ssh/dial.ts';
 import type { Reach } from '../ssh/reach.ts';
 import { type FeWays, LeaderSession } from '../starrocks/leader-session.ts';
-import { splitStatements } from '../starrocks/split-statements.ts';
+import type { TypedStatement } from '../starrocks/split-statements.ts';
 import { ROOT } from '../world/place.ts';
 import { feAddress } from './fe-address.ts';
 import { say } from './say.ts';
 import { feWays, ownReach, type SiteOptions } from './site.ts';
 import { runStatement, said } from './sql-output.ts';
 import { prompt } from './sql-prompt.ts';
+import { statementsOfScript } from './sql-script.ts';
 import { withPassword } from './starrocks-login.ts';
 
 export interface SqlOptions extends SiteOptions {
@@ -26,9 +27,11 @@ const LIMIT_MS = 10_000;
  * Runs statements on the leader: those of the command line, else those of standard input. In a terminal, a person types
  * them.
  * @returns the exit code: 1 if a statement failed, and no later one ran
+ * @throws DeployError E_SQL_SCRIPT before anything is sent
  */
 export async function sql(words: readonly string[], options: SqlOptions): Promise<number> {
   const isPrompt = words.length === 0 && process.stdin.isTTY === true;
+  const script = isPrompt ? [] : statementsOfScript(words.length > 0 ? words.join(' ') : await buffer(process.stdin));
   const site = await siteOf(options);
   try {
     const session = await withPassword(
@@ -45,7 +48,7 @@ export async function sql(words: readonly string[], options: SqlOptions): Promis
     );
     try {
       if (isPrompt) return await prompt(session, site.name);
-      return await runAll(session, words.length > 0 ? words.join(' ') : await text(process.stdin), options);
+      return await runAll(session, script, options);
     } finally {
       session.close();
     }
@@ -54,9 +57,7 @@ export async function sql(words: readonly string[], options: SqlOptions): Promis
   }
 }
 
-async function runAll(session: LeaderSession, typed: string, { json }: SqlOptions): Promise<number> {
-  const { statements, rest } = splitStatements(typed);
-  const all = rest.trim() === '' ? statements : [...statements, { sql: rest, vertical: false }];
+async function runAll(session: LeaderSession, all: readonly TypedStatement[], { json }: SqlOptions): Promise<number> {
   const form = json === true ? 'json' : process.stdout.isTTY ? 'table' : 'tabs';
   // The reader has seen enough (`| head`).
   const left = new AbortController();

@@ -10,35 +10,54 @@ export interface Typed {
   readonly rest: string;
 }
 
+/** A character of a name without quotes. `$` is one, so `$$` begins a body only where no name goes on. */
+const LETTER = /[\w$\u0080-\uffff]/.source;
+
 /**
- * Comments, quoted texts and names, ends of statements, and all else, as StarRocks' lexer (StarRocksLex.g4) reads them.
- * A part without an end reaches to the end of the text.
+ * Comments, quoted texts and names, bodies of functions, ends of statements, and all else, as StarRocks' lexer
+ * (StarRocksLex.g4) reads them. A part without an end reaches to the end of the text.
  */
 const PART = new RegExp(
   [
-    /(?<comment>--[^\n]*|\/\*[\s\S]*?(?:\*\/|$))/,
-    /(?<quoted>'[^'\\]*(?:(?:\\[\s\S]|'')[^'\\]*)*(?:'|\\?$)|"[^"\\]*(?:(?:\\[\s\S]|"")[^"\\]*)*(?:"|\\?$)|`[^`]*(?:`|$))/,
-    /(?<end>;|\\[gG])/,
-    /[^-/'"`;\\]+|[\s\S]/,
-  ]
-    .map(({ source }) => source)
-    .join('|'),
+    /(?<comment>--[^\r\n]*|\/\*[\s\S]*?(?:\*\/|$))/.source,
+    /(?<clientComment>#[^\r\n]*)/.source,
+    /'[^'\\]*(?:(?:\\[\s\S]|'')[^'\\]*)*(?:'|\\?$)|"[^"\\]*(?:(?:\\[\s\S]|"")[^"\\]*)*(?:"|\\?$)|`[^`]*(?:`|$)/.source,
+    // The longer match wins, and that is the name in `$$a$$b`.
+    `\\$\\$${LETTER}*?\\$\\$${LETTER}*`,
+    /\$\$[\s\S]*?(?:\$\$|$)/.source,
+    /(?<end>;|\\[gG])/.source,
+    `${LETTER}+`,
+    /[ \r\n\t\u3000]+|[\s\S]/.source,
+  ].join('|'),
   'g',
 );
 
-/** Splits what a person has typed into statements. */
+/** Splits what a person has typed into statements. StarRocks knows no `#` comments, so they are left out, as `mysql` does. */
 export function splitStatements(text: string): Typed {
   const statements: TypedStatement[] = [];
   let begin = 0;
+  /** The statement up to its last `#` comment, and where it goes on. */
+  let kept = { sql: '', until: 0 };
   let isEmpty = true;
   for (const { 0: part, index, groups } of text.matchAll(PART)) {
-    if (groups?.['end'] === undefined) {
-      if (groups?.['comment'] === undefined && part.trim() !== '') isEmpty = false;
+    const { end, comment, clientComment } = groups ?? {};
+    if (end === undefined && clientComment === undefined) {
+      if (comment === undefined && part.trim() !== '') isEmpty = false;
       continue;
     }
-    if (!isEmpty) statements.push({ sql: text.slice(begin, index).trim(), vertical: part !== ';' });
-    begin = index + part.length;
+    const sql = kept.sql + text.slice(kept.until, index);
+    kept = { sql: end === undefined ? sql : '', until: index + part.length };
+    if (end === undefined) continue;
+    if (!isEmpty) statements.push({ sql: sql.trim(), vertical: part !== ';' });
+    begin = kept.until;
     isEmpty = true;
   }
   return { statements, rest: isEmpty && !/\/\*/.test(text.slice(begin)) ? '' : text.slice(begin) };
+}
+
+/** Finds the quote, comment or body in which a text ends: the sign that opens it, and its offset. */
+export function openPart(text: string): { readonly sign: string; readonly index: number } {
+  let index = 0;
+  for (const part of text.matchAll(PART)) index = part.index;
+  return { sign: /^(\/\*|\$\$|.)/.exec(text.slice(index))?.[0] ?? '', index };
 }
