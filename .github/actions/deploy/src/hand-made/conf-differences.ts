@@ -1,7 +1,7 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import { holdsSecret, secretProperties } from '#compiler/rules/secret-conf.ts';
 import type { Desired } from '../repository/desired.ts';
-import { confValues, heapMib, javaLine } from '../world/conf-values.ts';
+import { confAsRead, confValues, heapMib, javaLine } from '../world/conf-values.ts';
 import { computes, servicesOf } from '../world/place.ts';
 import { type HandMade, known, type World } from '../world/world.ts';
 import { containerDifferences, otherSpillFolder } from './container-differences.ts';
@@ -62,7 +62,7 @@ function differing(hand: HandMade, files: ReadonlyMap<string, Buffer>, place: Om
   if (hand.conf === null) return [`its ${kind}.conf could not be read`];
   const env = confValues(files.get(`${service}.env`)?.toString('utf8') ?? '', {});
   const wanted = confValues(text, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...Object.fromEntries(env) });
-  const found = confValues(hand.conf, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...hand.env });
+  const found = confAsRead(kind, hand.conf, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...hand.env });
   const kept = (key: string): boolean => kind === 'fe' && RETENTION.test(key) && found.has(key);
   const ours = (key: string): boolean => (OURS.test(key) && !kept(key)) || key === SPILL;
   const spill = found.get(SPILL) ?? '';

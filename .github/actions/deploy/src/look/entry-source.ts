@@ -2,7 +2,7 @@ import type { HostEntry } from '#compiler/schema/written.ts';
 import type { ContainerSeen, MachineSeen, RunningNode } from '../machine/machine-seen.ts';
 import { mountedAt } from '../machine/mounted-at.ts';
 import type { ClusterSeen } from '../starrocks/cluster-seen.ts';
-import { confValues } from '../world/conf-values.ts';
+import { confAsRead } from '../world/conf-values.ts';
 import type { Machine } from './machine.ts';
 
 export type { HostEntry };
@@ -26,4 +26,4 @@ export const onMachine = (path: string, container: ContainerSeen | null): string
 
 /** Returns the settings in the conf file of a node as it reads them; null if nobody could read that file. */
 export const confOf = (node: RunningNode | undefined): ReadonlyMap<string, string> | null =>
-  node?.conf == null ? null : confValues(node.conf, { ...node.env, STARROCKS_HOME: node.home });
+  node?.conf == null ? null : confAsRead(node.kind, node.conf, { ...node.env, STARROCKS_HOME: node.home });

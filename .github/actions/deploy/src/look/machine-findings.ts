@@ -4,7 +4,7 @@ import { HUGE_PAGES } from '../conditions/kernel.ts';
 import type { MachineSeen, MachinesSeen, RunningNode } from '../machine/machine-seen.ts';
 import { addressRange } from '../report/address-range.ts';
 import type { Settings } from '../starrocks/cluster-seen.ts';
-import { confValues, javaLine } from '../world/conf-values.ts';
+import { confAsRead, javaLine } from '../world/conf-values.ts';
 import { bad, type Finding, warning } from './findings.ts';
 import { differingSettings, worded } from './settings-differ.ts';
 
@@ -89,8 +89,8 @@ function differences(reached: Reached): Finding[] {
 }
 
 /** Returns the settings that StarRocks itself does not show. */
-const settingsOf = ({ conf, limits, container }: RunningNode): Settings => ({
-  ...jvmOptions(javaLine(confValues(conf ?? '', {}))),
+const settingsOf = ({ kind, conf, limits, container }: RunningNode): Settings => ({
+  ...jvmOptions(javaLine(confAsRead(kind, conf ?? '', {}))),
   'open files': limits.nofile,
   image: container?.image ?? 'no container',
 });

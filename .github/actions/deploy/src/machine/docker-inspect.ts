@@ -1,4 +1,4 @@
-import { confValues } from '../world/conf-values.ts';
+import { confAsRead } from '../world/conf-values.ts';
 import { type Container, type HandMade, type HostWorld, known, unknown } from '../world/world.ts';
 import { dataFolders } from './data-folders.ts';
 import { json } from './docker-output.ts';
@@ -116,7 +116,7 @@ export const confOf = (text: string): [string, string | null] => {
 export function withConf(hand: HandMade, conf: string | null): HandMade {
   if (conf === null) return hand;
   const kind = hand.service === 'starrocks-fe' ? 'fe' : 'be';
-  const values = confValues(conf, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...hand.env });
+  const values = confAsRead(kind, conf, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...hand.env });
   return { ...hand, conf, data: dataFolders(kind, values, hand.mounts) };
 }
 

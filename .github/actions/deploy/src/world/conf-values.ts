@@ -14,21 +14,57 @@ export function heapMib(conf: ReadonlyMap<string, string>): number {
 /** Returns a value as a conf file has it: StarRocks shows a list as `[a, b]`. */
 export const asWritten = (shown: string): string => shown.replace(/^\[(.*)\]$/, '$1').replaceAll(', ', ',');
 
-/**
- * An FE reads its conf as Java does properties: with `=`, `:` or a blank behind the key. A no-break space or a byte order
- * mark is part of the key for StarRocks, which then ignores the line.
- */
-const setting =
-  /^[ \t\f]*(?:([A-Za-z_][\w.]*)[ \t\f]*=|([a-z][a-z0-9]*_\w*)(?:[ \t\f]*:|[ \t\f]))[ \t\f]*(.*?)[ \t\f]*$/;
+type Setting = readonly [name: string, value: string];
+type Variables = Readonly<Record<string, string>>;
 
-/** Reads lines `key = value`, and fills in ${VARIABLES} as StarRocks does. */
-export function confValues(text: string, env: Readonly<Record<string, string>>): Map<string, string> {
-  return new Map(
-    text.split(/\r\n|\n|\r/).flatMap(line => {
-      const match = setting.exec(line);
-      if (match === null) return [];
-      const value = (match[3] ?? '').replace(/\$\{(\w+)\}/g, (whole, name: string) => env[name] ?? whole);
-      return [[match[1] ?? match[2] ?? '', value] as const];
-    }),
+/** Reads a conf file or an env file that the compiler wrote, and fills in ${VARIABLES} as StarRocks does. */
+export const confValues = (text: string, env: Variables): Map<string, string> => filledIn(assignments(text), env);
+
+/**
+ * Reads a conf file that a person wrote, as the node does. Its start script takes the names in capitals. An FE reads the
+ * others as Java's properties, and a BE or CN line by line (configbase.cpp).
+ */
+export function confAsRead(kind: 'fe' | 'be' | 'cn', text: string, env: Variables): Map<string, string> {
+  const isOfScript = ([name]: Setting): boolean => /^[A-Z][A-Z0-9_]*$/.test(name);
+  // The script's `read` joins a line that ends with a backslash to the next one.
+  const ofScript = assignments(text.replace(/\\(.)/gs, (pair, next) => (next === '\n' ? '' : pair)));
+  const ofNode =
+    kind === 'fe'
+      ? properties(text)
+      : assignments(text).map(([name, value]): Setting => [name.replace(/^doris_/, ''), value]);
+  return filledIn([...ofScript.filter(isOfScript), ...ofNode.filter(one => !isOfScript(one))], env);
+}
+
+const filledIn = (settings: readonly Setting[], env: Variables): Map<string, string> =>
+  new Map(
+    settings.map(([name, value]) => [name, value.replace(/\$\{(\w+)\}/g, (whole, one: string) => env[one] ?? whole)]),
   );
+
+/** A no-break space or a byte order mark is part of the key for StarRocks, which then ignores the line. */
+const ASSIGNMENT = /^[ \t\f]*([A-Za-z_][\w.]*)[ \t\f]*=[ \t\f]*(.*?)[ \t\f\r]*$/;
+
+/** Java takes `=`, `:` or a blank behind the key. All settings have a `_`, which tells them from a stray sentence. */
+const PROPERTY = /^(?:([A-Za-z_][\w.]*)[ \t\f]*=|([a-z][a-z0-9]*_\w*)(?:[ \t\f]*:|[ \t\f]))[ \t\f]*(.*?)[ \t\f]*$/;
+
+const assignments = (text: string): Setting[] =>
+  text.split('\n').flatMap((line): Setting[] => {
+    const [, name, value = ''] = ASSIGNMENT.exec(line) ?? [];
+    return name === undefined ? [] : [[name, value]];
+  });
+
+/** A comment, which never goes on, or a line with those that a backslash joins to it. */
+const LOGICAL_LINE = /[#!].*|(?:[^\s\\]|[^\S \t\f\n]|\\[\s\S]?)(?:[^\n\\]|\\[\s\S]?)*/g;
+
+const ESCAPES: Variables = { t: '\t', n: '\n', r: '\r', f: '\f' };
+
+function properties(text: string): Setting[] {
+  const lines = text.replace(/\r\n?/g, '\n').match(LOGICAL_LINE) ?? [];
+  return lines.flatMap((line): Setting[] => {
+    const joined = line.replace(/\\(?:\n[ \t\f]*|$|(.))/g, (pair, escaped) => (escaped === undefined ? '' : pair));
+    const [, assigned, name = assigned, value = ''] = PROPERTY.exec(joined) ?? [];
+    const plain = value.replace(/\\(?:u([0-9a-fA-F]{4})|(.))/g, (_, code: string | undefined, sign: string) =>
+      code === undefined ? (ESCAPES[sign] ?? sign) : String.fromCharCode(Number.parseInt(code, 16)),
+    );
+    return name === undefined ? [] : [[name, plain]];
+  });
 }
