@@ -5,10 +5,10 @@ import { basename, dirname, join } from 'node:path';
 import { Command } from 'commander';
 import { plural, someNames } from '../diagnostics/counted.ts';
 import { visible } from '../diagnostics/visible.ts';
-import { inCleanForm } from '../forms/format.ts';
 import { readKind } from '../forms/kinds.ts';
 import { type HostEnv, importEnvFiles, serviceOf } from '../import/import-env-files.ts';
 import { importTopology, isTopology } from '../import/import-topology.ts';
+import type { NotWritten, Written } from '../import/write.ts';
 import { RECOMMENDED } from '../releases/release-table.ts';
 import { decodeText } from '../source/decode.ts';
 import { finish, Refusal, readOrRefuse, say } from './finish.ts';
@@ -38,9 +38,9 @@ function runImport(files: readonly string[], { version, ...target }: ImportOptio
   const hosts = files.map(findAppEnv).map(readHostEnv);
   const imported = importEnvFiles(hosts, release);
   const others = hosts.flatMap(({ app, services }) => unusedBeside(app.file, services));
-  if (imported.text === null) throw new Refusal([...imported.problems, ...others].map(visible).join('\n'));
+  if (imported.text === null) throw refusalOf(imported, [...imported.problems, ...others]);
   refuseExisting(target);
-  writeImported(imported.text, [...imported.leftOut, ...others], files.length, target);
+  writeImported({ ...imported, notes: [...imported.notes, ...others] }, target);
   return 0;
 }
 
@@ -53,11 +53,26 @@ const textOf = (file: string): string => decodeText(readOrRefuse(file, 'Name a t
 
 function importYaml(file: string, release: string | null, target: ImportTarget): number {
   const found = importTopology(textOf(file), release, target.out);
-  if (found.text === null) throw new Refusal(visible(`${file}: ${found.problem}`));
+  if (found.text === null)
+    throw refusalOf(
+      found,
+      found.problems.map(problem => `${file}: ${problem}`),
+    );
   refuseExisting(target);
   const missing = 'The file does not say everything: check version, data folders, and settings of FEs and BEs.';
-  writeImported(found.text, [...found.notes, missing], found.machines, target);
+  writeImported({ ...found, notes: [...found.notes, missing] }, target);
   return 0;
+}
+
+/** Shows a text that does not compile too, so that a person can finish it by hand. */
+function refusalOf({ draft }: NotWritten, sentences: readonly string[]): Refusal {
+  const ofDraft = [
+    '',
+    'Nothing was written. You can finish this draft by hand:',
+    '',
+    ...(draft ?? '').trimEnd().split('\n'),
+  ];
+  return new Refusal([...sentences, ...(draft === undefined ? [] : ofDraft)].map(visible).join('\n'));
 }
 
 /** @throws Refusal if the file exists and may not be written over */
@@ -66,21 +81,16 @@ export function refuseExisting({ out, force }: ImportTarget): void {
     throw new Refusal(`${out} exists. Write over it with --force, or print with --out -.`);
 }
 
-/** Writes the cluster file, and the sentences about what a person must check to standard error. */
-export function writeImported(
-  found: string,
-  warnings: readonly string[],
-  machines: number,
-  { out }: Pick<ImportTarget, 'out'>,
-): void {
-  // Settings have the forms in which somebody wrote them on the machines.
-  const text = inCleanForm(found);
+/** Writes the cluster file. Standard error gets each machine with its nodes, and what a person must check. */
+export function writeImported({ text, machines, notes }: Written, { out }: Pick<ImportTarget, 'out'>): void {
   if (out === '-') process.stdout.write(text);
   else {
     writeWhole(out, text.replaceAll('./compiler/cluster.schema.json', schemaFor(out)));
-    say(`${out} written: ${plural(machines, 'machine')}. Check it, then run \`npm run compile\`.`);
+    say(`${out} written: ${plural(machines.length, 'machine')}. Check it, then run \`npm run compile\`.`);
   }
-  for (const sentence of warnings) process.stderr.write(`warning: ${visible(sentence)}\n`);
+  const width = Math.max(...machines.map(({ address }) => address.length));
+  for (const { address, nodes } of machines) process.stderr.write(`  ${address.padEnd(width)}  ${visible(nodes)}\n`);
+  for (const sentence of notes) process.stderr.write(`warning: ${visible(sentence)}\n`);
 }
 
 const SCHEMAS = ['compiler/cluster.schema.json', '.github/actions/deploy/cluster.schema.json'];

@@ -1,47 +1,134 @@
+import { type Group, machinesOf, withChildren, withParents } from './inventory.ts';
 import { isFe, type Role, roleOf, Unclear } from './server.ts';
 
 /** Words in the name of a group that say nothing about its machines. */
-const filler = /^(starrocks|sr|(node|server|host|group)s?|)$/i;
+const FILLER = /^(starrocks|sr|(node|server|host|group)s?|)$/i;
+const STARROCKS = /starrocks|(^|[._-])sr([._-]|$)/i;
+/** Other programs have such groups too. */
+const COMMON_WORD = /^(front|back|master|leader|follower|compute)/i;
 
-interface Named {
-  readonly group: string;
-  /** The words before the role: `prod` in `prod_fe`, `cluster1` in `cluster1.frontends`. */
-  readonly cluster: string;
+/** A group whose name says what its machines carry. */
+interface RoleGroup {
+  readonly group: Group;
   readonly role: Role;
+  /** The other words of its name: `prod_` for `prod_fe`, `fe_prod` and `prod.frontends`. */
+  readonly cluster: string;
+  /** True if some of them stand behind the role, where they may also mean something else: `fe_proxy`, `be_old`. */
+  readonly hasSuffix: boolean;
+  /** `starrocks` if it or a group above it says so; `common` if its name fits other programs too. */
+  readonly owner: 'starrocks' | 'likely' | 'common';
 }
 
-function named(group: string): Named[] {
-  const words = group
+function roleGroup(group: Group): RoleGroup[] {
+  const words = group.name
     .replace(/^starrocks/i, '')
     .split(/[._-]/)
-    .filter(word => !filler.test(word));
-  const first = words.findIndex(word => roleOf(word) !== undefined);
-  const roles = first < 0 ? [] : words.slice(first).map(roleOf);
-  // `fe_observer` is a kind of FE, but `fe_proxy` is none.
-  const [role] = roles.length === 2 && roles.includes('fe') ? roles.filter(one => one !== 'fe') : roles;
-  const isClear = roles.length === 1 || (roles.length === 2 && roles.includes('fe') && isFe(role ?? 'be'));
-  const cluster = words.slice(0, first).map(word => `${word.toLowerCase()}_`);
-  return role === undefined || !isClear ? [] : [{ group, cluster: cluster.join(''), role }];
+    .filter(word => !FILLER.test(word));
+  const ofRoles = words.filter(word => roleOf(word) !== undefined);
+  const roles = ofRoles.flatMap(word => roleOf(word) ?? []);
+  // `fe_observer` is a kind of FE.
+  const [role, other] = roles.length === 2 && roles.every(isFe) ? roles.filter(one => one !== 'fe') : roles;
+  if (role === undefined || other !== undefined || machinesOf([group]).size === 0) return [];
+  const others = words.filter(word => !ofRoles.includes(word));
+  const isMarked = withParents([group]).some(({ name }) => STARROCKS.test(name));
+  return [
+    {
+      group,
+      role,
+      cluster: others.map(word => `${word.toLowerCase()}_`).join(''),
+      hasSuffix: words.slice(others.length).some(word => others.includes(word)),
+      owner: isMarked ? 'starrocks' : ofRoles.every(word => COMMON_WORD.test(word)) ? 'common' : 'likely',
+    },
+  ];
 }
 
 /**
- * Finds the groups of an inventory whose names say what their machines carry.
- * @throws Unclear if the groups describe several clusters
+ * Finds the groups of an inventory that describe the cluster, and what their machines carry.
+ * @throws Unclear if the groups can be read in two ways
  */
-export function groupRoles(groups: readonly string[]): Map<string, Role> {
-  const all = groups.flatMap(named);
+export function groupRoles(groups: readonly Group[]): Map<Group, Role> {
+  const named = groups.flatMap(roleGroup);
+  const all = withoutOtherPrograms(named.filter(one => !one.hasSuffix || isWholeCluster(one.cluster, named)));
+  const cluster = onlyCluster(all);
+  const chosen = all.filter(one => one.cluster === cluster);
+  refuseClustersWithin(chosen, named);
+  refuseRivals(chosen, all);
+  return new Map(chosen.map(({ group, role }) => [group, role]));
+}
+
+/** Tells whether there are groups of FEs and of BEs or CNs with these words in their names. */
+const isWholeCluster = (cluster: string, all: readonly RoleGroup[]): boolean =>
+  new Set(all.filter(one => one.cluster === cluster).map(({ role }) => isFe(role))).size === 2;
+
+const kindOf = ({ role }: RoleGroup): string => (isFe(role) && role !== 'observer' ? 'fe' : role);
+
+/** Tells whether a group has a machine that none of the others has. */
+function addsTo(others: readonly RoleGroup[], { group }: RoleGroup): boolean {
+  const known = machinesOf(others.map(one => one.group));
+  return [...machinesOf([group])].some(machine => !known.has(machine));
+}
+
+/** Beside `starrocks_fe`, a group `frontend` with other machines has web servers, and so `backend` has no BEs. */
+function withoutOtherPrograms(all: readonly RoleGroup[]): readonly RoleGroup[] {
+  const ours = all.filter(({ owner }) => owner === 'starrocks');
+  const oursLike = (one: RoleGroup): RoleGroup[] => ours.filter(other => kindOf(other) === kindOf(one));
+  const doubtful = all.filter(one => one.owner === 'common' && addsTo(oursLike(one), one));
+  const isForeign = doubtful.some(one => oursLike(one).some(({ role }) => role === 'fe' || !isFe(role)));
+  return isForeign || ours.some(({ cluster }) => isWholeCluster(cluster, ours))
+    ? all.filter(one => !doubtful.includes(one))
+    : all;
+}
+
+function onlyCluster(all: readonly RoleGroup[]): string | undefined {
   const ofFes = all.filter(({ role }) => isFe(role));
   // `[master]` may be that of another program, so it names a cluster only if nothing else does.
   const fes = ofFes.some(({ role }) => role !== 'leader') ? ofFes.filter(({ role }) => role !== 'leader') : ofFes;
   // `scale_fe` beside `fe` is no cluster of its own.
-  const clusters = fes.filter(
+  const [first, ...others] = fes.filter(
     one => !fes.some(({ cluster }) => cluster !== one.cluster && one.cluster.startsWith(cluster)),
   );
-  const [first] = clusters;
-  const other = clusters.find(({ cluster }) => cluster !== first?.cluster);
-  if (other !== undefined)
-    throw new Unclear(
-      `The groups ${first?.group} and ${other.group} belong to two clusters. Copy the groups of one into a file of their own.`,
-    );
-  return new Map(all.filter(({ cluster }) => cluster === first?.cluster).map(({ group, role }) => [group, role]));
+  const other = others.find(({ cluster }) => cluster !== first?.cluster);
+  if (first !== undefined && other !== undefined) throw twoClusters(first.group.name, other.group.name);
+  return first?.cluster;
 }
+
+/** The group `fe` may hold the FEs of all clusters, for a playbook that runs on one at a time. */
+function refuseClustersWithin(chosen: readonly RoleGroup[], named: readonly RoleGroup[]): void {
+  const fes = chosen.filter(({ role }) => isFe(role));
+  for (const { group } of fes) {
+    const [first, second] = group.listedBelow;
+    if (first !== undefined && second !== undefined) throw twoClusters(first, second);
+  }
+  const within = withChildren(fes.map(({ group }) => group));
+  const parts = named.filter(one => kindOf(one) === 'fe' && within.includes(one.group) && !chosen.includes(one));
+  const whole = parts.find(({ cluster }) => isWholeCluster(cluster, named));
+  const other = parts.find(({ cluster }) => cluster !== whole?.cluster);
+  if (whole !== undefined && other !== undefined) throw twoClusters(whole.group.name, other.group.name);
+}
+
+const TRUST = ['common', 'likely', 'starrocks'];
+
+/** Refuses a group that brings further machines, where one with a clearer name says which machines have such a node. */
+function refuseRivals(chosen: readonly RoleGroup[], all: readonly RoleGroup[]): void {
+  const isWhole = ({ role }: RoleGroup): boolean => role === 'fe' || !isFe(role);
+  for (const one of chosen) {
+    const clearer = all.filter(other => {
+      if (other === one || kindOf(other) !== kindOf(one) || !isWhole(other)) return false;
+      const isClearer = TRUST.indexOf(other.owner) > TRUST.indexOf(one.owner);
+      if (chosen.includes(other)) return isClearer || (one.owner === 'common' && one.role === 'leader');
+      // StarRocks' own playbooks have `scale_fe` and `scale_be` for machines that are to come.
+      return isClearer && isWholeCluster(other.cluster, all) && !other.cluster.endsWith('scale_');
+    });
+    const [rival] = clearer;
+    const parts = one.role === 'leader' ? chosen.filter(({ role }) => role === 'follower') : [];
+    if (rival !== undefined && addsTo([...clearer, ...parts], one))
+      throw new Unclear(
+        `The group ${one.group.name} has machines that ${rival.group.name} has not, and may belong to another program. Make it a child of ${rival.group.name}, or copy the groups of the cluster into a file of their own.`,
+      );
+  }
+}
+
+const twoClusters = (first: string, second: string): Unclear =>
+  new Unclear(
+    `The groups ${first} and ${second} belong to two clusters. Copy the groups of one into a file of their own.`,
+  );

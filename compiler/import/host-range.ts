@@ -1,6 +1,7 @@
 import { Unclear } from './server.ts';
 
 const most = 10_000;
+const LETTERS = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ';
 const range = /\[(?:(\d*):(\d+)|([a-z]):([a-z]))(?::([1-9]\d*))?\]/i;
 
 /**
@@ -10,10 +11,12 @@ const range = /\[(?:(\d*):(\d+)|([a-z]):([a-z]))(?::([1-9]\d*))?\]/i;
 export function machinesIn(pattern: string): string[] {
   const [whole, from = '', to, a = '', z = '', step = '1'] = range.exec(pattern) ?? [];
   if (whole === undefined) return [pattern];
-  const [first, last] = to === undefined ? [a.charCodeAt(0), z.charCodeAt(0)] : [Number(from), Number(to)];
+  if (/^0./.test(from) && from.length !== to?.length)
+    throw new Unclear(`Both numbers of the range ${pattern} need the same number of digits.`);
+  const [first, last] = to === undefined ? [LETTERS.indexOf(a), LETTERS.indexOf(z)] : [Number(from), Number(to)];
   const count = Math.floor((last - first) / Number(step)) + 1;
   const written = (number: number): string =>
-    to === undefined ? String.fromCharCode(number) : String(number).padStart(from.length, '0');
+    to === undefined ? LETTERS.charAt(number) : String(number).padStart(from.length, '0');
   const all: string[] = [];
   for (let index = 0; index < count && all.length <= most; index += 1)
     all.push(...machinesIn(pattern.replace(whole, written(first + index * Number(step)))));

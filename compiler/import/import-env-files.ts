@@ -1,13 +1,11 @@
-import { stringify } from 'yaml';
 import { BE_PORT_KEYS } from '../emit/env-files.ts';
 import { type BePortName, bePortNames, defaultPort, type FePortName, fePortNames } from '../ports/names.ts';
-import { RECOMMENDED } from '../releases/release-table.ts';
-import { keys } from '../schema/cluster-yaml.ts';
 import { agreed, agreedNumber, type Claim, claims } from './agreement.ts';
-import { type Environment, environmentOf, sharedEnvironment } from './environment.ts';
+import { type Environment, environmentOf } from './environment.ts';
 import { leftOut } from './left-out.ts';
-import { keysWithValues } from './mapping.ts';
+import { type Keys, keysWithValues } from './mapping.ts';
 import { type EnvFile, readEnv } from './read-env.ts';
+import { type Imported, type Origins, writeClusterYaml } from './write.ts';
 
 interface TextFile {
   readonly file: string;
@@ -24,16 +22,6 @@ export interface HostEnv {
    */
   readonly services: readonly TextFile[];
 }
-
-export type Imported =
-  | {
-      readonly text: string;
-      readonly problems?: never;
-      /** Sentences about lines that have no place in cluster.yaml. */
-      readonly leftOut: readonly string[];
-    }
-  /** At least one sentence. */
-  | { readonly text: null; readonly problems: readonly string[]; readonly leftOut?: never };
 
 interface Machine {
   readonly app: EnvFile;
@@ -59,12 +47,8 @@ const usedKeys = {
   be: new Set([...commonKeys, 'BE_INDEX', 'FE_HOST', 'FE_QUERY_PORT', ...Object.values(BE_PORT_KEYS)]),
 };
 
-const header = (version: string | null): string => `# yaml-language-server: $schema=./compiler/cluster.schema.json
-# $schema: ./compiler/cluster.schema.json
-# Imported from env files, which do not say everything: check the name of the cluster${version === null ? ' and the StarRocks version that\n# runs there' : ''}, and add
-# data folders and memory limits where they are not the defaults.
-
-`;
+const title = (version: string | null): string =>
+  `Imported from env files, which do not say everything: check ${version === null ? 'the StarRocks version that runs there, ' : ''}data folders and memory limits.`;
 
 /**
  * Turns env files that somebody keeps by hand into a cluster.yaml.
@@ -82,26 +66,26 @@ export function importEnvFiles(hosts: readonly HostEnv[], version: string | null
   const name = agreed(claims(files, 'CLUSTER'), problems);
   const fePorts = portsOfFes(machines, problems);
   const addresses = addressesOf(machines, master, problems);
-  const defaults = { ports: fePorts, ...sharedEnvironments(machines) };
-  const entries = machines.map((machine, index) => entryOf(addresses[index] ?? '', machine, defaults, problems));
-  if (problems.length > 0) return { text: null, problems: [...new Set(problems)] };
-  const cluster = keysWithValues({
-    cluster: name ?? 'starrocks',
-    starrocks: { version: version ?? RECOMMENDED },
+  const found = machines.map((machine, index) => ({
+    entry: { address: addresses[index], ...entryOf(machine, problems) },
+    origins: originsOf(machine),
+  }));
+  if (master === undefined || problems.length > 0) return { text: null, problems: [...new Set(problems)] };
+  return writeClusterYaml({
+    title: title(version),
+    name,
+    version,
     master_host: master,
-    default_replication_num: replication === keys.default_replication_num.default ? undefined : replication,
-    kafka_host: kafka === keys.kafka_host.default ? undefined : kafka,
-    defaults: keysWithValues(defaults),
-    hosts: entries,
-  });
-  return {
-    text: `${header(version)}${stringify(cluster, { aliasDuplicateObjects: false })}`,
-    leftOut: machines.flatMap(({ app, fe, be, fe_env, be_env }) => [
+    replicas: replication,
+    kafka_host: kafka,
+    fe_ports: fePorts,
+    hosts: found,
+    notes: machines.flatMap(({ app, fe, be, fe_env, be_env }) => [
       ...leftOut(app, usedKeys.app),
       ...(fe === null ? [] : leftOut(fe, new Set([...usedKeys.fe, ...Object.keys(fe_env)]))),
       ...be.flatMap(file => leftOut(file, new Set([...usedKeys.be, ...Object.keys(be_env)]))),
     ]),
-  };
+  });
 }
 
 /**
@@ -131,16 +115,7 @@ function machineOf({ app, services }: HostEnv, problems: string[]): Machine {
   };
 }
 
-/** Returns the environments that can be written once for all machines. */
-function sharedEnvironments(machines: readonly Machine[]): { fe_env?: Environment; be_env?: Environment } {
-  // A machine without env files has an FE and a BE too.
-  const plain = ({ fe, be }: Machine): boolean => fe === null && be.length === 0;
-  const fe_env = sharedEnvironment(machines.filter(one => one.fe !== null || plain(one)).map(one => one.fe_env));
-  const be_env = sharedEnvironment(machines.filter(one => one.be.length > 0 || plain(one)).map(one => one.be_env));
-  return { ...(fe_env === null ? {} : { fe_env }), ...(be_env === null ? {} : { be_env }) };
-}
-
-/** Returns the FE ports that are not StarRocks' defaults; they must be the same on all FEs. */
+/** Returns the FE ports, which must be the same on all FEs. */
 function portsOfFes(machines: readonly Machine[], problems: string[]): Partial<Record<FePortName, number>> {
   const fes = machines.flatMap(({ fe }) => fe ?? []);
   const bes = machines.flatMap(({ be }) => be);
@@ -151,7 +126,7 @@ function portsOfFes(machines: readonly Machine[], problems: string[]): Partial<R
     const implied = silent.map(({ file }): Claim => ({ file, key, value: String(defaultPort(name)), implied: true }));
     const asked = name === 'query_port' ? claims(bes, 'FE_QUERY_PORT') : [];
     const port = agreedNumber([...claims(fes, ...feKeys[name]), ...implied, ...asked], problems);
-    if (port !== undefined && port !== defaultPort(name)) ports[name] = port;
+    if (port !== undefined) ports[name] = port;
   }
   return ports;
 }
@@ -183,27 +158,22 @@ function addressesOf(machines: readonly Machine[], master: string | undefined, p
   return machines.map(({ app }) => app.values['LOCAL_HOST'] ?? '');
 }
 
-/** Returns a plain address, or the long form with everything that differs from the defaults. */
-function entryOf(
-  address: string,
-  { fe, be, fe_env, be_env }: Machine,
-  defaults: { readonly fe_env?: Environment; readonly be_env?: Environment },
-  problems: string[],
-): unknown {
-  if (fe === null && be.length === 0) return address;
+/** A machine without env files of services has an FE and a BE. */
+const originsOf = ({ app, fe, be }: Machine): Origins => ({ fe: (fe ?? app).file, be: (be[0] ?? app).file });
+
+function entryOf({ fe, be, fe_env, be_env }: Machine, problems: string[]): Keys {
+  if (fe === null && be.length === 0) return {};
   const [first, ...more] = be;
   const ports = first === undefined ? {} : portsOfBe(first, problems);
   const others = more.map(file => ({ ports: { ...allDefaults(), ...portsOfBe(file, problems) } }));
-  const entry = keysWithValues({
-    address,
+  return keysWithValues({
     fe: fe === null ? 'none' : isObserver(fe, problems) ? 'observer' : undefined,
     be:
       first === undefined ? 'none' : others.length === 0 ? undefined : { count: be.length, instances: [{}, ...others] },
     ports,
-    fe_env: defaults.fe_env === undefined ? fe_env : undefined,
-    be_env: defaults.be_env === undefined ? be_env : undefined,
+    fe_env,
+    be_env,
   });
-  return Object.keys(entry).length === 1 ? address : entry;
 }
 
 function isObserver({ file, values }: EnvFile, problems: string[]): boolean {

@@ -1,51 +1,72 @@
-import type { Keys } from './mapping.ts';
+import { Inventory } from './inventory.ts';
+import type { Ledger } from './ledger.ts';
+import { pythonValue } from './python-value.ts';
 import { Unclear } from './server.ts';
 
-/** A group as a YAML inventory has it. */
-type Group = Record<'hosts' | 'vars' | 'children', Record<string, Keys | string>>;
-
-const HEAD = /^\[([^\s:\]]+)(?::(vars|children))?\]\s*(?:[#;].*)?$/;
+const HEAD = /^\[([^\s:\]]+)(?::(\w+))?\]\s*(?:[#;].*)?$/;
 
 const linesOf = (text: string): string[] => text.split(/\r\n|\n|\r/).map(line => line.trim());
 
-/** Tells whether a text is an inventory of Ansible in its older form, with groups in brackets. */
-export const isIni = (text: string): boolean => linesOf(text).some(line => HEAD.test(line));
+const isComment = (line: string): boolean => /^([#;]|$)/.test(line);
+
+/** Tells an inventory with groups in brackets from YAML, whose texts may hold such lines too. */
+export function isIni(text: string): boolean {
+  const lines = linesOf(text).filter(line => !isComment(line));
+  return !/^([-{%]|[^\s[]+\s*:(\s|$))/.test(lines[0] ?? '') && lines.some(line => HEAD.test(line));
+}
 
 /**
- * Reads the groups, in the form that a YAML inventory has.
- * @throws Unclear for a line that Ansible does not read either
+ * Reads an inventory as Ansible's plugin `ini` does. Unlike there, `;` may begin a comment behind a group or a machine.
+ * @throws Unclear for a line that Ansible does not read either. A line may hold a password, so only its number is shown.
  */
-export function readIni(text: string): Keys {
-  const groups = new Map<string, Group>();
-  let [name, section] = ['ungrouped', 'hosts'];
+export function readIniInventory(text: string, ledger: Ledger): Inventory {
+  const inventory = new Inventory(ledger);
+  const declared = new Set(['all', 'ungrouped']);
+  let [group, section] = [inventory.group('ungrouped'), 'hosts'];
   for (const [index, line] of linesOf(text).entries()) {
-    if (/^([#;]|$)/.test(line)) continue;
-    const head = HEAD.exec(line);
-    if (head !== null) [name, section] = [head[1] ?? '', head[2] ?? 'hosts'];
-    const group = groups.get(name) ?? { hosts: {}, vars: {}, children: {} };
-    groups.set(name, group);
-    if (head !== null) continue;
-    const [first = '', ...words] = wordsOf(line);
-    if (section === 'vars') Object.assign(group.vars, variablesOf([line.replace(/\s+#.*/, '')], index));
-    else if (section === 'children') group.children[first] = {};
-    else group.hosts[first] = Object.assign({}, group.hosts[first], variablesOf(words, index));
+    if (isComment(line)) continue;
+    const refuse = (what: string): never => {
+      throw new Unclear(`Line ${index + 1} ${what}.`);
+    };
+    const variable = (word: string): [string, unknown] => {
+      const [, name, value = ''] = /^([^=]+?)\s*=\s*(.*)$/.exec(word) ?? [];
+      return [name ?? refuse('has a variable that is not `name=value`'), pythonValue(value)];
+    };
+    const [, name, kind = 'hosts'] = HEAD.exec(line) ?? [];
+    if (name !== undefined) {
+      if (!['hosts', 'vars', 'children'].includes(kind))
+        refuse(`has :${kind}, but Ansible knows :hosts, :vars and :children`);
+      if (kind !== 'vars') declared.add(name);
+      [group, section] = [inventory.group(name), kind];
+    } else if (/^\[.*\]$/.test(line)) refuse('is no name of a group. Write it as in [fe], without blanks');
+    else if (section === 'vars') inventory.addVariables(group, Object.fromEntries([variable(line)]));
+    else {
+      const [first = '', ...words] = wordsOf(line) ?? refuse('has a quote that is never closed');
+      if (section === 'hosts') inventory.addMachines(group, first, Object.fromEntries(words.map(variable)));
+      else if (words.length > 0) refuse('names more than one group');
+      else inventory.addChild(group, inventory.group(first));
+    }
   }
-  return Object.fromEntries(groups);
+  for (const { name, parents } of inventory.groups.values()) {
+    const [parent] = parents;
+    if (parent !== undefined && !declared.has(name))
+      throw new Unclear(`[${parent.name}:children] names the group ${name}, which the file does not have.`);
+  }
+  return inventory;
 }
 
-/** Splits a line as a shell does, up to its comment. */
-function wordsOf(line: string): string[] {
-  const words = line.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? [];
-  const comment = words.findIndex(word => /^[#;]/.test(word));
-  return comment < 0 ? words : words.slice(0, comment);
+const WORD = String.raw`(?:"(?:[^"\\]|\\.)*"|'[^']*'|\\.|[^\s"'\\#])+`;
+
+/** Splits a line as Python's `shlex` does, up to its comment. Returns undefined if a quote is not closed. */
+function wordsOf(line: string): string[] | undefined {
+  const found = [...line.matchAll(new RegExp(String.raw`(?!;)(${WORD})\s*`, 'gy'))];
+  const rest = line.slice(found.reduce((length, [whole]) => length + whole.length, 0));
+  return isComment(rest) ? found.map(([, word = '']) => unquoted(word)) : undefined;
 }
 
-const variablesOf = (words: readonly string[], index: number): Keys =>
-  Object.fromEntries(
-    words.map(word => {
-      const [, name, , value] = /^([^\s=]+)\s*=\s*(["']?)(.*)\2$/.exec(word) ?? [];
-      // The line may hold a password, so only its number is shown.
-      if (name === undefined) throw new Unclear(`Line ${index + 1} has a variable that is not \`name=value\`.`);
-      return [name, value];
-    }),
+const unquoted = (word: string): string =>
+  word.replace(
+    /"((?:[^"\\]|\\.)*)"|'([^']*)'|\\(.)/g,
+    (_, double: string | undefined, single: string | undefined, escaped: string) =>
+      double?.replace(/\\(["\\])/g, '$1') ?? single ?? escaped,
   );

@@ -12,6 +12,8 @@ export interface Given {
   readonly isConf: boolean;
   /** null for a list or a mapping. */
   readonly text: string | null;
+  /** Only for a list of texts. */
+  readonly items?: readonly string[];
 }
 
 type Place = Pick<Given, 'part' | 'machine'>;
@@ -27,7 +29,9 @@ export class Ledger {
   /** Registers the keys of a mapping, and the lines below its `config`. */
   enter(place: Place, keys: Keys): Given[] {
     const given = (name: string, value: unknown, isConf: boolean): Given => {
-      const one = { ...place, name, isConf, text: typeof value === 'string' ? value.trim() : null };
+      const isList = Array.isArray(value) && value.every(item => typeof item === 'string');
+      const text = typeof value === 'string' ? value.trim() : null;
+      const one = { ...place, name, isConf, text, ...(isList && { items: value }) };
       this.unused.add(one);
       return one;
     };
@@ -42,8 +46,24 @@ export class Ledger {
    * @param read returns undefined for a value that cluster.yaml cannot take
    */
   take<T>(from: readonly Given[], names: readonly string[], read: (text: string) => T | undefined): T | undefined {
+    return this.first(from, names, ({ text }) => (text === null ? undefined : read(text)));
+  }
+
+  /** Does the same for a setting that may also be a list, which StarRocks writes with `;`. */
+  takeList<T>(from: readonly Given[], names: readonly string[], read: (text: string) => T | undefined): T | undefined {
+    return this.first(from, names, ({ text, items }) => {
+      const all = text ?? items?.join(';');
+      return all === undefined ? undefined : read(all);
+    });
+  }
+
+  private first<T>(
+    from: readonly Given[],
+    names: readonly string[],
+    read: (one: Given) => T | undefined,
+  ): T | undefined {
     const found = from.filter(({ name }) => names.includes(name));
-    const values = found.map(({ text }) => (text === null ? undefined : read(text)));
+    const values = found.map(read);
     const [first] = values;
     if (first === undefined) return undefined;
     for (const [index, one] of found.entries())

@@ -1,23 +1,16 @@
-import { holdsSecret } from '../rules/secret-conf.ts';
 import type { EnvFile } from './read-env.ts';
 
 /**
  * Lists the lines that the import leaves out, for the user to check, but not their values: some are passwords.
  * @param used the keys that the import reads in a file of this kind
- * @returns one sentence or none, and one for each secret whose name does not show that it is one
+ * @returns one sentence or none
  */
-export function leftOut({ file, values, lines, unread }: EnvFile, used: ReadonlySet<string>): string[] {
+export function leftOut({ file, lines, unread }: EnvFile, used: ReadonlySet<string>): string[] {
   const keys = Object.entries(lines);
   if (keys.length === 0 && unread.length === 0) return [`${file} has no settings, so the defaults apply.`];
   const others = keys.filter(([key]) => !used.has(key)).map(([key, line]): [number, string] => [line, key]);
   const all = [...others, ...unread.map((line): [number, string] => [line, 'not KEY=value, or written again below'])];
   if (all.length === 0) return [];
   const named = all.toSorted(([a], [b]) => a - b).map(([line, what]) => `line ${line} (${what})`);
-  const secrets = others.filter(([, key]) => !holdsSecret(key, '') && holdsSecret(key, values[key] ?? ''));
-  return [
-    `${file}: not imported: ${named.join(', ')}.`,
-    ...secrets.map(
-      ([, key]) => `${key} holds a secret: name a variable for it under \`fe_secrets\` or \`be_secrets\`.`,
-    ),
-  ];
+  return [`${file}: not imported: ${named.join(', ')}.`];
 }

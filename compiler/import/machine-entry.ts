@@ -1,9 +1,8 @@
 import { type Clean, textAs } from '../forms/clean-value.ts';
 import { scalarOf } from '../forms/yaml-text.ts';
 import { type BePortName, bePortNames, defaultPort } from '../ports/names.ts';
-import { isPlain, refuseKey } from '../rules/conf.ts';
+import { refuseKey } from '../rules/conf.ts';
 import { folderOfInstance } from '../rules/folders.ts';
-import { holdsSecret, variableFor } from '../rules/secret-conf.ts';
 import { definitions } from '../schema/cluster-yaml.ts';
 import type { SchemaNode } from '../schema/keys.ts';
 import { LOGIN_NAMES } from '../schema/misplaced.ts';
@@ -19,14 +18,13 @@ const HEAP = definitions.resources.properties.fe_heap;
 export class MachineEntry {
   private readonly servers: readonly Server[];
   private readonly ledger: Ledger;
-  private readonly secrets = { fe: new Map<string, string>(), be: new Map<string, string>() };
 
   constructor(servers: readonly Server[], ledger: Ledger) {
     this.servers = servers;
     this.ledger = ledger;
   }
 
-  /** Returns all keys but `address` and `ssh`. */
+  /** Returns all keys but `address`. */
   keys(): Keys {
     const fe = this.only(
       'FE',
@@ -49,13 +47,12 @@ export class MachineEntry {
         be_log: this.folderOfBes(bes, LOGS),
         be_spill: this.folderOfBes(bes, ['spill_local_storage_dir']),
       }),
-      fe_secrets: Object.fromEntries(this.secrets.fe),
-      be_secrets: Object.fromEntries(this.secrets.be),
+      ssh: this.login(),
     });
   }
 
   /** Returns what differs from root at port 22. */
-  login(): Keys {
+  private login(): Keys {
     const own = this.servers.flatMap(({ settings }) => settings.filter(({ machine }) => machine !== null));
     const all = [...own, ...this.servers.flatMap(({ settings }) => settings)].filter(({ isConf }) => !isConf);
     const user = this.ledger.take(all, LOGIN_NAMES.user, text => textAs(text, SSH.user)) ?? 'root';
@@ -76,6 +73,10 @@ export class MachineEntry {
     return this.ledger.take(server?.settings ?? [], names, text => textAs(text, schema));
   }
 
+  private folders({ settings }: Server, schema: SchemaNode): Clean | undefined {
+    return this.ledger.takeList(settings, STORAGE, text => textAs(text, schema));
+  }
+
   private heap({ settings }: Server): Clean | undefined {
     // StarGo counts it in MiB.
     return this.ledger.take(settings, ['java_heap_mem'], text => textAs(text.replace(/^\d+$/, '$&M'), HEAP));
@@ -83,7 +84,7 @@ export class MachineEntry {
 
   private backends(bes: readonly Server[], cn: Server | undefined): Keys {
     const instances = bes.map((be, index) => ({
-      storage: this.value(be, STORAGE, definitions.storage),
+      storage: this.folders(be, definitions.storage),
       mem_limit: this.value(be, ['mem_limit'], definitions.mem_limit),
       ports: this.ports(be, index),
       be_conf: this.conf(be, 'be'),
@@ -100,7 +101,7 @@ export class MachineEntry {
   private computeNode(cn: Server, position: number): Keys | true {
     const keys = keysWithValues({
       mem_limit: this.value(cn, ['mem_limit'], definitions.mem_limit),
-      cache: this.value(cn, STORAGE, definitions.cn.properties.cache),
+      cache: this.folders(cn, definitions.cn.properties.cache),
       ports: this.ports(cn, position),
       be_conf: this.conf(cn, 'be'),
     });
@@ -125,18 +126,15 @@ export class MachineEntry {
     return folder;
   }
 
-  /** Returns the lines that `fe_conf` or `be_conf` takes. Secrets become variables, because cluster.yaml is in git. */
+  /** Returns the lines that `fe_conf` or `be_conf` takes. */
   private conf({ settings }: Server, kind: 'fe' | 'be'): Keys {
     const all = settings.filter(({ isConf }) => isConf);
     // The compiler refuses `run_mode: shared_data` with the text to write. Without the line, the data would be on BEs.
     const names = all.map(({ name }) => name).filter(name => name === 'run_mode' || !refuseKey(name, `${kind}_conf`));
     const lines = names.map((name): [string, Clean | undefined] => {
-      const text = this.ledger.take(all, [name], one => (isPlain(one) && !one.includes('{{') ? one : undefined));
+      const text = this.ledger.take(all, [name], one => (one.includes('{{') ? undefined : one));
       if (text === undefined || (name === 'run_mode' && text === 'shared_nothing')) return [name, undefined];
-      if (!holdsSecret(name, text)) return [name, scalarOf(text)];
-      this.secrets[kind].set(name, variableFor(name));
-      this.ledger.note(`${name} is a secret and stays out of the file: give it to the run as ${variableFor(name)}.`);
-      return [name, undefined];
+      return [name, scalarOf(text)];
     });
     return keysWithValues(Object.fromEntries(lines));
   }

@@ -7,6 +7,8 @@ export type Role = 'fe' | 'leader' | 'follower' | 'observer' | 'be' | 'cn';
 export interface Server {
   readonly role: Role;
   readonly address: string;
+  /** The part of the file that gives it this role: `fe_servers`, `group be`. */
+  readonly origin: string;
   /** Its own settings, then those that it shares with others. */
   readonly settings: readonly Given[];
 }
@@ -27,6 +29,8 @@ const words: readonly (readonly [Role, RegExp])[] = [
 export const roleOf = (word: string): Role | undefined => words.find(([, form]) => form.test(word))?.[0];
 
 export const isFe = (role: Role): boolean => role !== 'be' && role !== 'cn';
+
+export const nodeKind = (role: Role): 'fe' | 'be' | 'cn' => (role === 'be' || role === 'cn' ? role : 'fe');
 
 /** Reads the key `role` of an FE. */
 export function feRoleOf(word: string): Role | undefined {

@@ -5,7 +5,12 @@ import { feRoleOf, type Role, type Server, Unclear } from './server.ts';
 
 const lists: Readonly<Record<string, Role>> = { fe_servers: 'fe', be_servers: 'be', cn_servers: 'cn' };
 
-export const isStarGo = (root: Keys): boolean => Object.keys(lists).some(part => Object.hasOwn(root, part));
+/** An inventory may have a group `fe_servers` too, but not as a list. */
+export const isStarGo = (root: Keys): boolean =>
+  Object.keys(lists).some(part => Object.hasOwn(root, part) && !isGroup(root[part]));
+
+const isGroup = (value: unknown): boolean =>
+  value === '' || ['hosts', 'children', 'vars'].some(key => key in keysOf(value));
 
 /**
  * Finds the servers in a topology of StarGo.
@@ -24,7 +29,7 @@ export function serversOfTopology(root: Keys, ledger: Ledger): Server[] {
       const address = addressIn(host) ?? host;
       const settings = [...ledger.enter({ part, machine: address }, keys), ...shared];
       const role = kind === 'fe' ? ledger.take(settings, ['role'], feRoleOf) : undefined;
-      return { role: role ?? kind, address, settings };
+      return { role: role ?? kind, address, origin: part, settings };
     }),
   );
 }

@@ -1,12 +1,13 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { Written } from '#compiler/import/write.ts';
 import { lookAt } from '#deploy/cli/look.ts';
-import { clusterYaml, type Described } from '#deploy/look/cluster-yaml.ts';
+import { clusterYaml } from '#deploy/look/cluster-yaml.ts';
 import type { LabHost } from '../lab/lab.ts';
 import type { Cluster } from './cluster.ts';
 
 /** Returns the cluster.yaml that `import --from` writes for the cluster that runs on these machines. */
-export async function imported(cluster: Cluster<LabHost>, known: string): Promise<Described> {
+export async function imported(cluster: Cluster<LabHost>, known: string): Promise<Written> {
   const { project } = cluster;
   const knownHosts = join(project.folder, 'known_hosts');
   await writeFile(knownHosts, known);

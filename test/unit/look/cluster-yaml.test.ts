@@ -187,10 +187,10 @@ test('secrets stay out of git, and what has no key is named', () => {
   expect(notes).toEqual([
     'JVM options of the FE on 10.0.0.11 hold a secret or a variable, and were left out.',
     'The folder /opt/starrocks/be/storage of the BE on 10.0.0.11 lies inside its container, and is lost with it.',
-    'Give the deploy the secrets of the FEs as SSL_KEYSTORE_PASSWORD, AWS_SECRET_ACCESS_KEY.',
     'The container sr on 10.0.0.11 mounts /opt/starrocks/fe/lib, which cluster.yaml cannot.',
-    'The setting default_replication_num is 3, more than there are BEs: 1 is written, with which CREATE TABLE works.',
     'The image starrocks/be-ubuntu:latest names no exact release, and was left out.',
+    '`default_replication_num` is 1 and not 3, because only 1 machine has a BE.',
+    'Give the deploy the secrets of the FEs as SSL_KEYSTORE_PASSWORD, AWS_SECRET_ACCESS_KEY.',
   ]);
   expect(errors(text)).toEqual([]);
 });
@@ -204,7 +204,7 @@ test('JVM options that the Java of the image does not have are left out and name
   expect(body(text)).toContain('    fe_java_options: -XX:SurvivorRatio=8 -XX:MaxDirectMemorySize=8G\n');
   expect(notes).toEqual([
     'JVM options of the FE on 10.0.0.11 were left out, because Java 17 does not have them: -XX:+PrintGCDateStamps -XX:CMSInitiatingOccupancyFraction=80.',
-    'The setting default_replication_num is 3, more than there are BEs: 1 is written, with which CREATE TABLE works.',
+    '`default_replication_num` is 1, because only 1 machine has a BE.',
   ]);
   expect(errors(text)).toEqual([]);
 });
@@ -332,4 +332,15 @@ test('a cluster by names keeps them, and machines whose nodes have addresses are
   ]);
   const mixed = cluster(3, { frontends, backends: [...backends, backend('10.0.0.9')] });
   expect(() => clusterYaml(mixed, {}, null)).toThrow(/under addresses \(10\.0\.0\.9\)/);
+});
+
+test('a cluster that cluster.yaml does not allow is refused with the reason and a draft', () => {
+  expect(() => clusterYaml(cluster(3, { backends: [] }), {}, null)).toThrow(
+    expect.objectContaining({
+      problem: expect.objectContaining({
+        code: 'E_NOT_IMPORTED',
+        detail: expect.arrayContaining([expect.stringContaining('No host has a BE'), 'master_host: 10.0.0.11']),
+      }),
+    }),
+  );
 });

@@ -46,7 +46,10 @@ describe.each([
   });
 
   test('among the properties of the storage volume does too', () => {
-    const volume = known({ location: 's3://lake/a', properties: { 'aws.s3.endpoint': url } });
+    const volume = known({
+      location: 's3://lake/a',
+      properties: { 'aws.s3.endpoint': url, 'aws.s3.region': 'eu-central-1', 'aws.s3.use_instance_profile': 'true' },
+    });
     const compute_nodes = [backend('10.0.0.11', { computes: true })];
     const { text } = clusterYaml(cluster(1, { backends: [], compute_nodes, volume }, 1), {}, null);
     expect(text).not.toContain('hunter2');
@@ -68,7 +71,7 @@ describe.each([
   test('in a variable that every JVM prints is left out, and the file compiles', () => {
     const text = imported({ container: container({ env: { JAVA_TOOL_OPTIONS: `-Dkeys.url=${url}` } }) });
     expect(text).not.toContain('hunter2');
-    expect(text).toContain('JAVA_TOOL_OPTIONS of the FE on 10.0.0.11 holds a secret, and was left out');
+    expect(text).toContain('Not imported: fe_secrets.JAVA_TOOL_OPTIONS of 10.0.0.11.');
     expect(codes(text)).toEqual([]);
   });
 

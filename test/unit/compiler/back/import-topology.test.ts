@@ -66,7 +66,7 @@ be_servers:
 
 const imported = (text: string) => {
   const found = importTopology(text, '4.1.8');
-  if (found.text === null) throw new Error(found.problem);
+  if (found.text === null) throw new Error(found.problems.join());
   const { cluster, diagnostics } = readCluster({ file: 'cluster.yaml', text: found.text, previous: undefined });
   return { ...found, cluster, diagnostics, written: parse(found.text) };
 };
@@ -110,6 +110,25 @@ describe('each machine gets the nodes that the file gives it', () => {
       'fe: { hosts: { a: } }\nbe: { hosts: { "b[a:c:2]": } }',
       ['a follower', 'ba be', 'bc be'],
     ],
+    ['groups that are named like the lists of StarGo', '[fe_servers]\na\n[be_servers]\nb', ['a follower', 'b be']],
+    ['the same in YAML', 'fe_servers: { hosts: { a: } }\nbe_servers: { hosts: { b: } }', ['a follower', 'b be']],
+    ['the name of the cluster behind the role', '[fe_prod]\na\n[be_prod]\nb\n[be_old]\nc', ['a follower', 'b be']],
+    ['no-break spaces', 'fe_servers:\n  - host:\u00a0a\n    meta_dir:\u00a0/m\nbe_servers: [a]', ['a follower be']],
+    [
+      'groups of other programs beside those of StarRocks',
+      '[frontend]\nweb\n[backend]\napi\n[master]\nk8s\n[compute]\nspark\n[starrocks_fe]\na\n[starrocks_be]\nb',
+      ['a follower', 'b be'],
+    ],
+    [
+      'the same with a group above those of StarRocks',
+      '[frontend]\nweb\n[starrocks:children]\nfe\nbe\n[fe]\na\n[be]\nb',
+      ['a follower', 'b be'],
+    ],
+    [
+      'machines that are to come',
+      '[c1.frontends]\na\n[c1.master]\na\n[c1.backends]\nb\n[c1.scale_fe]\nc\n[c1.scale_be]\nc',
+      ['a follower', 'b be'],
+    ],
     ['comments behind a group', '[fe] # all\r\na\r\n[be] ; all\r\na', ['a follower be']],
   ])('%s', (_what, text, machines) => {
     expect(machinesOf(text)).toEqual(machines);
@@ -134,6 +153,15 @@ describe('each machine gets the nodes that the file gives it', () => {
   ])('%j has %i replicas', (text, replicas, notes) => {
     expect(imported(text)).toMatchObject({ cluster: { default_replication_num: replicas }, notes });
   });
+});
+
+it('each machine is shown with its nodes, and where they came from', () => {
+  const text = '[fe]\na\nb role=observer\n[be:children]\nssd\n[ssd]\na\n[starrocks_cn]\nc';
+  expect(imported(text).machines).toEqual([
+    { address: 'a', nodes: 'founding FE (group fe), BE (group ssd in be)' },
+    { address: 'b', nodes: 'observer FE (its variable for the role)' },
+    { address: 'c', nodes: 'CN (group starrocks_cn)' },
+  ]);
 });
 
 describe('a setting comes along', () => {
@@ -188,16 +216,35 @@ cn_servers: [{ host: a, thrift_port: 9160 }]`);
     ]);
   });
 
+  it('as a list of disks', () => {
+    const { cluster } = imported('[fe]\na\n[be]\na\n[be:vars]\nstorage_root_path=["/d1", "/d2,medium:ssd"]');
+    expect(cluster?.hosts[0]?.be[0]?.storage).toMatchObject([{ path: '/d1' }, { path: '/d2', medium: 'SSD' }]);
+  });
+
+  it('from the group of each node, where a machine has both', () => {
+    const { written } = imported('[fe]\na\n[be]\na\n[fe:vars]\nlog_dir=/log/fe\n[be:vars]\nlog_dir=/log/be');
+    expect(written.hosts[0].folders).toEqual({ fe_log: '/log/fe', be_log: '/log/be' });
+  });
+
+  it('unless the compiler refuses it', () => {
+    const { notes, cluster } = imported(topology('config: { qe_slow_log_ms: 777, sys_log_level: "`id`" }'));
+    expect(cluster?.hosts[0]?.fe?.conf).toEqual({ qe_slow_log_ms: '777' });
+    expect(notes[0]).toMatch(/^Not imported: fe_conf\.sys_log_level of 10\.0\.0\.1\. /);
+  });
+
   it('a secret as the name of a variable', () => {
     const { text, notes, cluster } = imported(topology('config: { ssl_key_password: hunter2 }'));
     expect(cluster?.hosts[0]?.fe?.secrets).toEqual({ SECRET_SSL_KEY_PASSWORD: 'SSL_KEY_PASSWORD' });
-    expect(notes[0]).toContain('give it to the run as SSL_KEY_PASSWORD');
+    expect(notes).toContain('Give the deploy the secrets of the FEs as SSL_KEY_PASSWORD.');
     expect(text + notes.join()).not.toContain('hunter2');
   });
 
   it('so that a cluster on object storage does not compile as one with BEs', () => {
-    const { diagnostics } = imported(topology('config: { run_mode: shared_data }'));
-    expect(diagnostics.find(({ code }) => code === 'E_CONF_KEY')?.hint).toContain('`shared_data');
+    expect(importTopology(topology('config: { run_mode: shared_data }'), null)).toEqual({
+      text: null,
+      problems: [expect.stringContaining('under `shared_data`')],
+      draft: expect.stringContaining('master_host: 10.0.0.1\n'),
+    });
   });
 });
 
@@ -217,8 +264,8 @@ describe('everything else is named, without its value', () => {
       topology('', 'be_port: 1111, config: { be_port: 2222 }'),
       'Not imported from be_servers (10.0.0.1): config.be_port.',
     ],
-    ['fe_servers: [a, { host: b, http_port: 8031 }]', 'Not imported from fe_servers (b): http_port.'],
-    ['fe_servers: [a, a]', 'Not imported: the second FE of a. A machine carries one.'],
+    ['fe_servers: [a, { host: b, http_port: 8031 }]\nbe_servers: [a]', 'Not imported from fe_servers (b): http_port.'],
+    ['fe_servers: [a, a]\nbe_servers: [a]', 'Not imported: the second FE of a. A machine carries one.'],
     [`${groups}[backup]\na\nb`, expect.stringContaining('Not imported: b of the group backup.')],
     [`b\n${groups}`, expect.stringContaining('Not imported: b of the group ungrouped.')],
     [`${groups}[brokers]\na`, 'Not imported from the groups: brokers.'],
@@ -240,6 +287,21 @@ it.each([
   ['[web]\na', 'The file names no FE that votes'],
   ['[observers]\na', 'The file names no FE that votes'],
   ['[eu_fe]\na\n[us_fe]\nb', 'The groups eu_fe and us_fe belong to two clusters.'],
+  ['[fe_eu]\na\n[be_eu]\na\n[fe_us]\nb\n[be_us]\nb', 'The groups fe_eu and fe_us belong to two clusters.'],
+  [
+    '[fe:children]\neu_fe\nus_fe\n[be:children]\neu_be\n[eu_fe]\na\n[eu_be]\na\n[us_fe]\nb',
+    'The groups eu_fe and us_fe belong to two clusters.',
+  ],
+  [
+    'eu: { children: { fe: { hosts: a }, be: { hosts: a } } }\nus: { children: { fe: { hosts: b } } }',
+    'The groups eu and us belong to two clusters.',
+  ],
+  ['[frontend]\nweb\n[fe]\na\n[be]\na', 'The group frontend has machines that fe has not'],
+  ['[frontend]\nweb\n[backend]\napi\n[eu_fe]\na\n[eu_be]\na', 'The group frontend has machines that eu_fe has not'],
+  ['[master]\nk8s\n[frontends]\na\n[be]\na', 'The group master has machines that frontends has not'],
+  ['[fe]\nb\n[starrocks_fe]\na\n[be]\na', 'The group fe has machines that starrocks_fe has not'],
+  ['[fe]\na\n[be]\na:2222', 'Ansible ignores the port in a:2222'],
+  ['fe_servers: [a]', 'No host has a BE'],
   ['[master]\na\n[observer]\na', 'a is an observer and a leader'],
   ['[fe]\na[3:1]', 'The range a[3:1] must have 1 to 10000 machines.'],
   ['[fe]\na[1:9999][1:9999]', 'must have 1 to 10000 machines.'],
@@ -249,5 +311,5 @@ it.each([
   ['fe_servers: [a]\nfe_servers: [b]', 'Line 2 is not valid YAML'],
   ['fe_servers: [*a]', 'An alias cannot be resolved'],
 ])('%j is refused: %s', (text, problem) => {
-  expect(importTopology(text, null)).toEqual({ text: null, problem: expect.stringContaining(problem) });
+  expect(importTopology(text, null)).toMatchObject({ text: null, problems: [expect.stringContaining(problem)] });
 });

@@ -127,8 +127,8 @@ hosts:
   });
 
   it('quotes what YAML would read as something else', () => {
-    const hosts = [machine('h1', 'KAFKA_HOST=yes: [\nMASTER_HOST=192.168.1.10\nLOCAL_HOST=192.168.1.10\n')];
-    expect(importEnvFiles(hosts).text).toContain('\nkafka_host: "yes: ["\n');
+    const hosts = [machine('h1', app('192.168.1.10'), { be: 'MOTD=yes: [\n', fe: '' })];
+    expect(importEnvFiles(hosts).text).toContain(' MOTD: "yes: ["\n');
   });
 
   it('names each line that it did not take over, without its value', () => {
@@ -137,13 +137,14 @@ hosts:
       be: '# ports\n\nBE_PORT=9060\nBE_PORT=9061\nbe_http_port=18040\nHEARTBEAT_PORT: 19050\n',
       'be-1': '# later\n',
     };
-    const { leftOut } = importEnvFiles([machine('h1', app('192.168.1.10', 'PASSWORD=hunter2\nBE_PORT=1\n'), services)]);
+    const { notes } = importEnvFiles([machine('h1', app('192.168.1.10', 'PASSWORD=hunter2\nBE_PORT=1\n'), services)]);
     const other = 'not KEY=value, or written again below';
-    expect(leftOut).toEqual([
+    expect(notes).toEqual([
       'h1/app.env: not imported: line 5 (PASSWORD), line 6 (BE_PORT).',
       'h1/starrocks-fe.env: not imported: line 2 (JAVA_OPTS).',
       `h1/starrocks-be.env: not imported: line 3 (${other}), line 5 (${other}), line 6 (${other}).`,
       'h1/starrocks-be-1.env has no settings, so the defaults apply.',
+      '`default_replication_num` is 1 and not 3, because only 1 machine has a BE.',
     ]);
   });
 
@@ -162,28 +163,36 @@ hosts:
     expect(text).not.toContain('defaults:');
   });
 
-  it('leaves secrets among them behind, and what the instances of a machine do not agree about', () => {
+  it('names variables for the secrets among them, and leaves behind what the instances of a machine do not agree about', () => {
     const secrets = 'AWS_SECRET_ACCESS_KEY=hunter2\nAWS_SESSION_TOKEN=hunter2\nMYSQL_PWD=hunter2\n';
-    const { text, leftOut } = importEnvFiles([
+    const { text, notes } = importEnvFiles([
       zoned('192.168.1.10', 'UTC', secrets),
       machine('h2', app('192.168.1.11'), { be: 'TZ=UTC\nAWS_REGION=a\n', 'be-1': 'TZ=UTC\nAWS_REGION=b\n' }),
     ]);
     expect(text).not.toContain('hunter2');
     expect(text).toContain('\n    be_env:\n      TZ: UTC\n');
-    expect(leftOut).toEqual([
-      '192.168.1.10/starrocks-fe.env: not imported: line 3 (AWS_SECRET_ACCESS_KEY), line 4 (AWS_SESSION_TOKEN), line 5 (MYSQL_PWD).',
+    expect(notes).toEqual([
+      '192.168.1.10/starrocks-fe.env: not imported: line 5 (MYSQL_PWD).',
       'h2/starrocks-be.env: not imported: line 2 (AWS_REGION).',
       'h2/starrocks-be-1.env: not imported: line 2 (AWS_REGION).',
+      'Give the deploy the secrets of the FEs as AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN.',
     ]);
   });
 
-  it.each(['http://ops:hunter2#1@proxy:3128', 'AKIAHUNTER2HUNTER2HU'])('leaves %s behind under any name', value => {
-    const { text, leftOut } = importEnvFiles([zoned('192.168.1.10', 'UTC', `LOGIN=${value}\n`)]);
-    expect(text).toContain('  fe_env:\n    TZ: UTC\nhosts:');
-    expect(leftOut).toEqual([
-      '192.168.1.10/starrocks-fe.env: not imported: line 3 (LOGIN).',
-      'LOGIN holds a secret: name a variable for it under `fe_secrets` or `be_secrets`.',
-    ]);
+  it.each(['http://ops:hunter2#1@proxy:3128', 'AKIAHUNTER2HUNTER2HU'])(
+    'keeps %s out of the file under any name',
+    value => {
+      const { text, notes } = importEnvFiles([zoned('192.168.1.10', 'UTC', `LOGIN=${value}\n`)]);
+      expect(text).toContain('    fe_env:\n      TZ: UTC\n    fe_secrets:\n      LOGIN: LOGIN\n');
+      expect(`${text}${notes}`).not.toMatch(/hunter2/i);
+      expect(notes).toContain('Give the deploy the secrets of the FEs as LOGIN.');
+    },
+  );
+
+  it('writes a variable in any language', () => {
+    const { text } = importEnvFiles([zoned('192.168.1.10', 'UTC', 'OWNER=数据 – 平台\n')]);
+    const { files } = compile({ file: 'cluster.yaml', text: text ?? '', previous: null });
+    expect([...(files?.values() ?? [])].map(file => file.text).join()).toContain('数据 – 平台');
   });
 
   it('says which lines may have been meant when an address is missing', () => {

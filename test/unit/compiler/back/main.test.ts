@@ -251,7 +251,10 @@ describe('npm run import', () => {
     expect(project.run(['import', ...files])).toMatchObject({
       code: 0,
       stdout: 'cluster.yaml written: 3 machines. Check it, then run `npm run compile`.\n',
-      stderr: '',
+      stderr: `  192.168.1.10  founding FE (h10/starrocks-fe.env), BE (h10/starrocks-be.env)
+  192.168.1.11  follower FE (h11/starrocks-fe.env), BE (h11/starrocks-be.env)
+  192.168.1.12  follower FE (h12/starrocks-fe.env), BE (h12/starrocks-be.env)
+`,
     });
     expect(project.run()).toMatchObject({ code: 0, stderr: '' });
     expect(project.read('generated/hosts/192.168.1.12/starrocks-fe.env')).toContain('HTTP_PORT=18030\n');
@@ -301,7 +304,9 @@ describe('npm run import', () => {
     const { stdout, stderr } = project.run(['import', 'h1', '--out', '-']);
     expect(stdout).toContain('ports:\n      be_port: 19060\n');
     expect(stdout).not.toContain('http_port');
-    expect(stderr).toBe('warning: h1: not read: fe.conf, starrocks-fe.env.txt.\n');
+    expect(stderr).toBe(`  192.168.1.10  founding FE (h1/starrocks-fe.env), BE (h1/Starrocks-BE.env.txt)
+warning: h1: not read: fe.conf, starrocks-fe.env.txt.
+`);
   });
 
   it('says which file cannot be read', () => {

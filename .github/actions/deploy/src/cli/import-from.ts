@@ -6,7 +6,6 @@ import { compile } from '#compiler/compile.ts';
 import { renderForTerminal } from '#compiler/diagnostics/terminal.ts';
 import { DeployError } from '../error.ts';
 import { clusterYaml } from '../look/cluster-yaml.ts';
-import { machinesOf } from '../look/machine.ts';
 import { fetchHostKey } from '../ssh/fetch-host-key.ts';
 import { type KnownHosts, keysOf } from '../ssh/known-hosts.ts';
 import { addHostKeys } from './add-host-keys.ts';
@@ -35,9 +34,10 @@ export async function importFrom(files: readonly string[], options: ImportFromOp
     throw error instanceof Refusal ? refused(error.message) : error;
   }
   const { cluster, machines } = await lookAt(from, options, learntHosts);
-  const { text, notes } = clusterYaml(cluster, machines, ssh ? { user, port } : null);
-  writeImported(text, notes, machinesOf(cluster).length, options);
-  // A cluster may run with settings that a deploy refuses, and the person should know before the next step.
+  const written = clusterYaml(cluster, machines, ssh ? { user, port } : null);
+  writeImported(written, options);
+  const { text } = written;
+  // A cluster may run with settings that the compiler warns of, and the person should know before the next step.
   const { diagnostics } = compile({ file: options.out, text, previous: null });
   if (diagnostics.length > 0) process.stderr.write(`\n${renderForTerminal(diagnostics, text, colourOfTerminal())}`);
   return 0;

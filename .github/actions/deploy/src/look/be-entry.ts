@@ -74,7 +74,7 @@ function instance(one: Found, source: EntrySource): Instance {
   const all = disks?.known === true ? inOrder(disks.value, one) : [];
   const [first, ...more] = all.flatMap(disk => storage(disk, one, note));
   const ports = portsOf(one, note);
-  const conf = confLines('be_conf', one.lines ?? settings ?? {}, who, source);
+  const conf = confLines('be_conf', one.lines ?? settings ?? {});
   return {
     ...(first === undefined ? {} : { storage: [first, ...more] }),
     ...(settings === null ? {} : { mem_limit: settings['mem_limit'] ?? '90%' }),

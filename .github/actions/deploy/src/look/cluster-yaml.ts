@@ -1,17 +1,16 @@
-import { stringify } from 'yaml';
 import { isIpv6, isName } from '#compiler/contract/address.ts';
 import { capital } from '#compiler/diagnostics/capital.ts';
-import { defaultPort, type FePortName, fePortNames } from '#compiler/ports/names.ts';
+import { type FoundCluster, type Written, writeClusterYaml } from '#compiler/import/write.ts';
+import { type FePortName, fePortNames } from '#compiler/ports/names.ts';
 import { releaseOf } from '#compiler/releases/order.ts';
 import { isAddress, kindOf } from '#compiler/rules/addresses.ts';
-import type { Defaults, Host } from '#compiler/schema/written.ts';
+import type { Defaults } from '#compiler/schema/written.ts';
 import { DeployError } from '../error.ts';
 import type { MachineSeen, MachinesSeen } from '../machine/machine-seen.ts';
 import { addressRange } from '../report/address-range.ts';
 import type { ClusterSeen } from '../starrocks/cluster-seen.ts';
 import { leaderRow, renameText } from '../world/row.ts';
 import type { FrontendRow } from '../world/world.ts';
-import type { HostEntry } from './entry-source.ts';
 import { releasesOf } from './findings.ts';
 import { hostEntry } from './host-entry.ts';
 import { machinesOf } from './machine.ts';
@@ -23,20 +22,13 @@ export interface SshUsed {
   readonly port: number;
 }
 
-export interface Described {
-  /** A whole cluster.yaml. */
-  readonly text: string;
-  /** Sentences about what a person must check or add; they stand at the top of the text too. */
-  readonly notes: readonly string[];
-}
-
 /**
  * Writes the cluster.yaml that describes a cluster as it runs now. Nothing in it is a guess: what nobody could see is a
  * note.
  * @param ssh null if only StarRocks was asked
  * @throws DeployError E_NOT_IMPORTED for a cluster that cluster.yaml cannot describe
  */
-export function clusterYaml(cluster: ClusterSeen, machines: MachinesSeen, ssh: SshUsed | null): Described {
+export function clusterYaml(cluster: ClusterSeen, machines: MachinesSeen, ssh: SshUsed | null): Written {
   refuseOthers(cluster);
   const notes = new Set<string>();
   const note = (text: string) => notes.add(`${capital(text)}.`);
@@ -47,21 +39,29 @@ export function clusterYaml(cluster: ClusterSeen, machines: MachinesSeen, ssh: S
   });
   noteUnseen(cluster, machines, note);
   const storage = sharedData(cluster, note);
-  const { defaults, hosts } = shared(storage === null ? entries : entries.map(withoutBes));
   const access = ssh === null ? {} : sshDefaults(ssh);
-  const ports = { ...defaults.ports, ...portsOfFes(cluster) };
-  const all: Defaults = { ...defaults, ...(Object.keys(ports).length > 0 && { ports }), ...access };
-  const file = {
-    cluster: 'starrocks',
-    starrocks: { version: release, ...(cluster.user === 'root' && !cluster.open ? { password: true } : {}) },
+  const more = { shared_data: storage ?? undefined, ...imagesOf(machines, release, note) };
+  const imported = writeClusterYaml({
+    title: `Imported from the cluster at ${cluster.asked}.`,
+    version: release,
+    hasPassword: cluster.user === 'root' && !cluster.open,
     master_host: founder(cluster),
-    ...(storage === null ? replication(cluster, note) : { shared_data: storage }),
-    ...imagesOf(machines, release, note),
-    ...(Object.keys(all).length === 0 ? {} : { defaults: all }),
-    hosts,
-  };
-  const body = stringify(file, { aliasDuplicateObjects: false, lineWidth: 0 });
-  return { text: `${header(cluster, [...notes])}${body}`, notes: [...notes] };
+    replicas: storage === null ? replicasOf(cluster) : undefined,
+    fe_ports: portsOfFes(cluster),
+    more,
+    hosts: entries.map(entry => ({
+      entry: { ...(storage === null ? entry : withoutBes(entry)), ...access },
+      origins: { fe: 'SHOW FRONTENDS', be: 'SHOW BACKENDS', cn: 'SHOW COMPUTE NODES' },
+    })),
+    notes: [...notes],
+  });
+  if (imported.text !== null) return imported;
+  throw new DeployError({
+    code: 'E_NOT_IMPORTED',
+    message: 'This cluster runs in a way that cluster.yaml does not allow.',
+    hint: 'Change the cluster and import again, or save the draft and finish it by hand.',
+    detail: [...imported.problems, '', ...(imported.draft ?? '').trimEnd().split('\n')],
+  });
 }
 
 type Note = (text: string) => void;
@@ -133,22 +133,13 @@ function founder({ frontends }: ClusterSeen): string {
   return voters.toSorted((a, b) => founded(a) - founded(b))[0]?.host ?? '';
 }
 
-const DEFAULT_REPLICAS = 3;
-
-function replication({ fe_settings, backends }: ClusterSeen, note: Note): { default_replication_num?: number } {
-  const known = Object.values(fe_settings).flatMap(one => (one.known ? [one.value['default_replication_num']] : []));
-  const wanted = Number(known[0] ?? DEFAULT_REPLICAS);
-  const most = Math.max(1, backends.length);
-  if (wanted > most)
-    note(
-      `the setting default_replication_num is ${wanted}, more than there are BEs: ${most} is written, with which CREATE TABLE works`,
-    );
-  const written = Math.min(wanted, most);
-  return written === DEFAULT_REPLICAS ? {} : { default_replication_num: written };
+function replicasOf({ fe_settings }: ClusterSeen): number | undefined {
+  const [told] = Object.values(fe_settings).flatMap(one => (one.known ? [one.value['default_replication_num']] : []));
+  return told === undefined ? undefined : Number(told);
 }
 
 /** All FEs share their ports. */
-function portsOfFes({ frontends }: ClusterSeen): NonNullable<Defaults['ports']> {
+function portsOfFes({ frontends }: ClusterSeen): FoundCluster['fe_ports'] {
   const row = leaderRow(frontends) ?? frontends[0];
   const is: Readonly<Record<FePortName, number>> = {
     http_port: Number(row?.raw['HttpPort']),
@@ -156,8 +147,7 @@ function portsOfFes({ frontends }: ClusterSeen): NonNullable<Defaults['ports']> 
     query_port: row?.query_port ?? 0,
     edit_log_port: row?.edit_log_port ?? 0,
   };
-  const other = fePortNames.filter(name => is[name] > 0 && is[name] !== defaultPort(name));
-  return Object.fromEntries(other.map(name => [name, is[name]]));
+  return Object.fromEntries(fePortNames.filter(name => is[name] > 0).map(name => [name, is[name]]));
 }
 
 const sshDefaults = ({ user, port }: SshUsed): Pick<Defaults, 'ssh'> => {
@@ -184,91 +174,6 @@ function imagesOf(machines: MachinesSeen, release: string, note: Note): { images
   return found.length === 0 ? {} : { images: Object.fromEntries(found) };
 }
 
-/** Moves values that all machines share into `defaults`, so that thirty machines do not repeat it. */
-function shared(entries: readonly HostEntry[]): { readonly defaults: Defaults; readonly hosts: Host[] } {
-  const hosts: HostEntry[] = entries.map(entry => ({ ...entry }));
-  const defaults: Record<string, unknown> = {};
-  for (const key of SHARED) {
-    const concerned = hosts.filter(entry => isFor(key, entry));
-    const [first, ...others] = concerned;
-    const value = first?.[key];
-    if (value === undefined || others.length === 0) continue;
-    const common = LINES.has(key) ? commonLines(concerned.map(entry => entry[key])) : value;
-    const isCommon = LINES.has(key)
-      ? Object.keys(common).length > 0
-      : others.every(entry => JSON.stringify(entry[key]) === JSON.stringify(value));
-    if (!isCommon) continue;
-    defaults[key] = common;
-    for (const entry of concerned) {
-      const rest = LINES.has(key) ? without(entry[key], common) : {};
-      delete entry[key];
-      if (Object.keys(rest).length > 0) Object.assign(entry, { [key]: rest });
-    }
-  }
-  return { defaults: { ...fewFrontends(hosts), ...defaults }, hosts: hosts.map(short) };
-}
-
-const SHARED = [
-  ...(['deploy_dir', 'be', 'ports', 'labels', 'resources', 'ulimits', 'fe_conf', 'be_conf'] as const),
-  ...([
-    'fe_java_options',
-    'be_java_options',
-    'fe_env',
-    'be_env',
-    'fe_secrets',
-    'be_secrets',
-    'fe_files',
-    'be_files',
-    'extra_hosts',
-    'run_as',
-    'folders',
-  ] as const),
-];
-
-/** A host adds its own lines to those of `defaults`. */
-const LINES: ReadonlySet<string> = new Set([
-  ...['ports', 'fe_conf', 'be_conf', 'fe_env', 'be_env', 'fe_secrets', 'be_secrets', 'fe_files', 'be_files'],
-]);
-
-/** Settings of FEs mean nothing on a machine without one, and so for BEs. */
-function isFor(key: (typeof SHARED)[number], { fe, be }: HostEntry): boolean {
-  if (key.startsWith('fe_') || key === 'resources') return fe !== 'none';
-  return !(key.startsWith('be') || key === 'ports') || be !== 'none';
-}
-
-const linesOf = (value: unknown): [string, unknown][] => Object.entries((value ?? {}) as Record<string, unknown>);
-
-function commonLines(all: readonly unknown[]): Record<string, unknown> {
-  const others = all.map(value => new Map(linesOf(value)));
-  return Object.fromEntries(linesOf(all[0]).filter(([name, value]) => others.every(one => one.get(name) === value)));
-}
-
-const without = (value: unknown, common: unknown): Record<string, unknown> => {
-  const names = new Set(linesOf(common).map(([name]) => name));
-  return Object.fromEntries(linesOf(value).filter(([name]) => !names.has(name)));
-};
-
-/** Of thirty machines with three FEs, the three are named. */
-function fewFrontends(hosts: HostEntry[]): Defaults {
-  if (hosts.filter(entry => entry.fe === 'none').length <= hosts.length / 2) return {};
-  for (const entry of hosts) {
-    if (entry.fe === 'none') delete entry.fe;
-    else entry.fe ??= 'follower';
-  }
-  return { fe: 'none' };
-}
-
-const short = (entry: HostEntry): Host => (Object.keys(entry).length === 1 ? entry.address : ordered(entry));
-
-/** `fe` and `be` come first, as people write them. */
-const ordered = ({ address, fe, be, cn, ...others }: HostEntry): HostEntry => ({
-  address,
-  ...(fe === undefined ? {} : { fe }),
-  ...(be === undefined ? {} : { be }),
-  ...(cn === undefined ? {} : { cn }),
-  ...others,
-});
-
 function noteUnseen({ fe_settings, be_settings }: ClusterSeen, machines: MachinesSeen, note: Note): void {
   const blind = Object.entries(fe_settings).flatMap(([host, one]) => (one.known ? [] : [host]));
   if (blind.length > 0) note(`the settings of the FEs on ${addressRange(blind)} are not known: check fe_conf`);
@@ -288,16 +193,4 @@ function noteUnseen({ fe_settings, be_settings }: ClusterSeen, machines: Machine
         `nobody could see StarRocks on ${addressRange(silent)}: heap, JVM options, data folders and environment are missing there`,
       );
   }
-}
-
-function header({ asked }: ClusterSeen, notes: readonly string[]): string {
-  const lines = [
-    `Imported from the cluster at ${asked}. Choose its name now: it never changes later.`,
-    ...(notes.length === 0 ? [] : ['', 'To check:', ...notes.map(text => `- ${text}`)]),
-  ];
-  return `# yaml-language-server: $schema=./compiler/cluster.schema.json
-# $schema: ./compiler/cluster.schema.json
-${lines.map(line => `# ${line}`.trimEnd()).join('\n')}
-
-`;
 }

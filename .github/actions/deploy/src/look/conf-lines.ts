@@ -1,35 +1,21 @@
 import { beConf, feConf } from '#compiler/emit/conf.ts';
-import { isPlain, refuseKey } from '#compiler/rules/conf.ts';
-import { holdsSecret } from '#compiler/rules/secret-conf.ts';
+import { refuseKey } from '#compiler/rules/conf.ts';
 import { isStorageKey } from '#compiler/rules/shared-data.ts';
 import type { Settings } from '../starrocks/cluster-seen.ts';
 import { confValues } from '../world/conf-values.ts';
-import type { EntrySource } from './entry-source.ts';
 
 type Lines = Readonly<Record<string, string | number | boolean>>;
 
 /**
- * Returns settings as `fe_conf` or `be_conf` takes them. Leaves out what the compiler writes itself, and secrets, because
- * cluster.yaml is in git.
- * @param who completes `the setting … of`, for the notes about what was left out
+ * Returns settings as `fe_conf` or `be_conf` takes them, without those that the compiler writes itself.
  * @returns null for no lines
  */
-export function confLines(
-  key: 'fe_conf' | 'be_conf',
-  settings: Settings,
-  who: string,
-  { note, secret }: Pick<EntrySource, 'note' | 'secret'>,
-): Lines | null {
+export function confLines(key: 'fe_conf' | 'be_conf', settings: Settings): Lines | null {
   const written = confValues(key === 'fe_conf' ? feConf({}) : beConf({}), {});
   const lines = Object.entries(settings).filter(([name, value]) => {
     // Upper-case lines are for the shell, and a BE in a container has no log files.
     if (/^[A-Z]/.test(name) || (key === 'be_conf' && name.startsWith('sys_log_'))) return false;
-    if (refuseKey(name, key) !== undefined || isStorageKey(name) || value === '' || written.get(name) === value)
-      return false;
-    if (isPlain(value) && !holdsSecret(name, value)) return true;
-    if (holdsSecret(name, value)) secret(key === 'fe_conf' ? 'fe' : 'be', name);
-    else note(`the setting ${name} of ${who} cannot be written in a conf file, and was left out`);
-    return false;
+    return refuseKey(name, key) === undefined && !isStorageKey(name) && value !== '' && written.get(name) !== value;
   });
   return lines.length === 0 ? null : Object.fromEntries(lines.map(([name, value]) => [name, typed(value)]));
 }

@@ -16,8 +16,6 @@ export interface EntrySource {
   readonly release: string;
   /** Takes a sentence about something that cluster.yaml does not say, or that a person must check. */
   readonly note: (text: string) => void;
-  /** Takes the name of a conf line or environment variable whose value must not be in git. */
-  readonly secret: (kind: 'fe' | 'be', name: string) => void;
 }
 
 /** Returns the path on the machine of a path that a process sees; null if it is in the container's own layer. */

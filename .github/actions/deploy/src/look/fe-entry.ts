@@ -21,7 +21,7 @@ export function feEntry(source: EntrySource): Partial<HostEntry> {
   if (machine.frontend === null) return { fe: 'none' };
   const who = `the FE on ${machine.address}`;
   const node = seen?.nodes.find(({ kind }) => kind === 'fe');
-  const conf = confLines('fe_conf', ownSettings(source, node), who, source);
+  const conf = confLines('fe_conf', ownSettings(source, node));
   const jvm = node === undefined ? null : jvmOptions(node, source.release);
   for (const left of jvm?.left_out ?? []) note(`JVM options of ${who} ${left}`);
   const usual = (machine.backends.length > 0 ? heapBesideBe : heapAlone) / 2 ** 20;

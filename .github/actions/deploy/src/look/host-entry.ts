@@ -1,6 +1,5 @@
 import { confFolder, takesFile } from '#compiler/rules/container-files.ts';
-import { isReadByJvm, isReserved } from '#compiler/rules/environment.ts';
-import { holdsSecret, variableFor } from '#compiler/rules/secret-conf.ts';
+import { isReserved } from '#compiler/rules/environment.ts';
 import { isOfOthers, isOldScript } from '#compiler/rules/without-effect.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
 import type { ContainerSeen } from '../machine/machine-seen.ts';
@@ -10,10 +9,8 @@ import type { EntrySource, HostEntry } from './entry-source.ts';
 import { DEPLOY_DIR, feEntry } from './fe-entry.ts';
 
 /** Describes one machine as it runs now, with everything that differs from the defaults of cluster.yaml. */
-export function hostEntry(described: Omit<EntrySource, 'secret'>): HostEntry {
-  const { machine, seen, note } = described;
-  const secrets = { fe: new Set<string>(), be: new Set<string>() };
-  const source = { ...described, secret: (kind: 'fe' | 'be', name: string) => void secrets[kind].add(name) };
+export function hostEntry(source: EntrySource): HostEntry {
+  const { machine, seen, note } = source;
   const [location, ...others] = [...new Set(machine.backends.map(row => row.location))];
   if (others.length > 0) note(`the BEs of ${machine.address} have different locations, and a machine has one`);
   const containers = (seen?.nodes ?? []).flatMap(({ container }) => container ?? []);
@@ -29,8 +26,6 @@ export function hostEntry(described: Omit<EntrySource, 'secret'>): HostEntry {
   return {
     address: machine.address,
     ...services,
-    ...fromRun('fe', secrets.fe, note),
-    ...fromRun('be', secrets.be, note),
     ...files('fe', source),
     ...files('be', source),
     ...(Object.keys(names).length === 0 ? {} : { extra_hosts: names }),
@@ -61,25 +56,10 @@ function ulimits({ seen }: EntrySource): Partial<HostEntry> {
   return lower.length === 0 ? {} : { ulimits: Object.fromEntries(lower) };
 }
 
-/** Names the variables of the run that hold the secrets. Their values stay on the machine until the first restart. */
-function fromRun(kind: 'fe' | 'be', names: ReadonlySet<string>, note: EntrySource['note']): Partial<HostEntry> {
-  if (names.size === 0) return {};
-  const secrets = Object.fromEntries([...names].map(name => [name, variableFor(name)]));
-  note(`give the deploy the secrets of the ${kind.toUpperCase()}s as ${Object.values(secrets).join(', ')}`);
-  return { [`${kind}_secrets`]: secrets };
-}
-
-function environment(kind: 'fe' | 'be', { machine, seen, secret, note }: EntrySource): Partial<HostEntry> {
+function environment(kind: 'fe' | 'be', { seen }: EntrySource): Partial<HostEntry> {
   const container = seen?.nodes.find(node => node.kind === kind)?.container;
   const set = Object.entries(container?.env ?? {}).filter(([name]) => !isReserved(name) && !isOfOthers(name));
-  const open = set.filter(variable => !holdsSecret(...variable));
-  for (const [name] of set.filter(variable => holdsSecret(...variable))) {
-    // `fe_secrets` and `be_secrets` refuse a variable that every JVM prints.
-    if (isReadByJvm(name))
-      note(`the variable ${name} of the ${kind.toUpperCase()} on ${machine.address} holds a secret, and was left out`);
-    else secret(kind, name);
-  }
-  return open.length === 0 ? {} : { [`${kind}_env`]: Object.fromEntries(open) };
+  return set.length === 0 ? {} : { [`${kind}_env`]: Object.fromEntries(set) };
 }
 
 /** Paths in a container for which cluster.yaml has other keys, or that a deploy mounts itself. */

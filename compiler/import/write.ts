@@ -1,0 +1,195 @@
+/** The one writer of cluster.yaml for env files, topologies, inventories and running clusters. */
+import { Document, isPair, isScalar, parseDocument, type Scalar, visit } from 'yaml';
+import { plural, someNames } from '../diagnostics/counted.ts';
+import type { Diagnostic } from '../diagnostics/diagnostic.ts';
+import { visible } from '../diagnostics/visible.ts';
+import { inCleanForm } from '../forms/format.ts';
+import type { Cluster } from '../model/cluster.ts';
+import { defaultPort, type FePortName, fePortNames } from '../ports/names.ts';
+import { readCluster } from '../read.ts';
+import { RECOMMENDED } from '../releases/release-table.ts';
+import { keys } from '../schema/cluster-yaml.ts';
+import { lineAt } from '../source/span.ts';
+import { type Keys, keysOf, keysWithValues } from './mapping.ts';
+import { canLeaveOut, type SettingLine, secretNotes, takeLines, withSecretsAsVariables } from './setting-lines.ts';
+import { shortHosts } from './short-hosts.ts';
+
+/** Where a reader learnt of each kind of node on a machine: `group fe`, `SHOW BACKENDS`. */
+export type Origins = Readonly<Partial<Record<'fe' | 'be' | 'cn', string>>>;
+
+export interface FoundHost {
+  /** Its whole entry of `hosts`, with secrets as they are. */
+  readonly entry: Keys;
+  readonly origins: Origins;
+}
+
+/** What a reader found. Undefined stands for something that its source does not say. */
+export interface FoundCluster {
+  /** The first sentence of the file: where it comes from, and what that source never says. */
+  readonly title: string;
+  readonly name?: string | undefined;
+  readonly version: string | null;
+  readonly hasPassword?: boolean;
+  readonly master_host: string;
+  readonly replicas?: number | undefined;
+  readonly kafka_host?: string | undefined;
+  readonly fe_ports: Readonly<Partial<Record<FePortName, number | undefined>>>;
+  /** Further keys of the file, such as `images`. */
+  readonly more?: Keys;
+  readonly hosts: readonly FoundHost[];
+  readonly notes: readonly string[];
+}
+
+export interface Written {
+  /** A cluster.yaml that compiles. */
+  readonly text: string;
+  /** For each machine: the nodes that the compiler finds for it in the text, and where they came from. */
+  readonly machines: readonly { readonly address: string; readonly nodes: string }[];
+  /** Sentences about what a person must check or add; they stand at the top of the text too. */
+  readonly notes: readonly string[];
+  readonly problems?: never;
+}
+
+export interface NotWritten {
+  readonly text: null;
+  /** At least one sentence. */
+  readonly problems: readonly string[];
+  /** The text that does not compile, if it came so far. */
+  readonly draft?: string;
+  readonly notes?: never;
+}
+
+export type Imported = Written | NotWritten;
+
+/** Writes a cluster.yaml and compiles it. A setting that the compiler refuses is left out and named. */
+export const writeClusterYaml = (found: FoundCluster): Imported =>
+  compiled(
+    found,
+    found.hosts.map(({ entry }) => withSecretsAsVariables(entry)),
+  );
+
+function compiled(found: FoundCluster, entries: readonly Keys[]): Imported {
+  const replication = replicationOf(found, entries);
+  const notes = [...new Set([...found.notes, ...replication.notes, ...secretNotes(entries)])];
+  const text = header(found.title, notes) + body(found, entries, replication.replicas);
+  const { cluster, diagnostics } = readCluster({ file: 'cluster.yaml', text, previous: undefined });
+  // Settings have the forms in which somebody wrote them on the machines.
+  if (cluster !== null) return { text: inCleanForm(text), machines: machinesOf(cluster, found), notes };
+  const errors = diagnostics.filter(({ severity }) => severity === 'error');
+  const lines = optionalLines(text);
+  const lasting = errors.filter(({ line }) => !lines.has(line));
+  if (lasting.length > 0) return notWritten(lasting, text);
+  let rest = entries;
+  const leftOut: string[] = [];
+  for (const { line, message } of errors) {
+    const refused = lines.get(line);
+    const all = rest.map(entry => takeLines(entry, one => isSameLine(one, refused)));
+    const hosts = all.filter(({ taken }) => taken.length > 0).map(one => String(one.rest['address']));
+    if (hosts.length > 0)
+      leftOut.push(`Not imported: ${refused?.key}.${refused?.name} of ${someNames(hosts, 3)}. ${message}`);
+    rest = all.map(one => one.rest);
+  }
+  if (leftOut.length === 0) return notWritten(errors, text);
+  return compiled({ ...found, notes: [...found.notes, ...leftOut] }, rest);
+}
+
+const isSameLine = (one: SettingLine, other: SettingLine | undefined): boolean =>
+  one.key === other?.key && one.name === other.name && one.value === other.value;
+
+const notWritten = (errors: readonly Diagnostic[], draft: string): NotWritten => ({
+  text: null,
+  problems: errors.map(
+    ({ line, message, hint }) => `At \`${draft.split('\n')[line - 1]?.trim()}\` in the draft: ${message} ${hint}`,
+  ),
+  draft,
+});
+
+/** Returns the lines of the text that an import may leave out, by their numbers. */
+const optionalLines = (text: string): Map<number, SettingLine> =>
+  new Map(
+    linesIn(parseDocument(text))
+      .filter(({ line }) => canLeaveOut(line))
+      .map(({ line, scalar }) => [lineAt(text, scalar.range?.[0] ?? 0), line]),
+  );
+
+/** Returns all lines `name: value` that stand below a key. */
+function linesIn(document: Document): { readonly line: SettingLine; readonly scalar: Scalar }[] {
+  const found: { line: SettingLine; scalar: Scalar }[] = [];
+  visit(document, {
+    Pair(_, { key, value: scalar }, path) {
+      const above = path.at(-2);
+      if (isPair(above) && isScalar(scalar))
+        found.push({ line: { key: String(above.key), name: String(key), value: scalar.value }, scalar });
+    },
+  });
+  return found;
+}
+
+const header = (title: string, notes: readonly string[]): string => {
+  const lines = [
+    'yaml-language-server: $schema=./compiler/cluster.schema.json',
+    '$schema: ./compiler/cluster.schema.json',
+    title,
+    'Choose the name of the cluster now: it never changes later.',
+    ...(notes.length === 0 ? [] : ['', 'To check:', ...notes.map(note => `- ${note}`)]),
+  ];
+  return `${lines.map(line => `# ${visible(line)}`.trimEnd()).join('\n')}\n\n`;
+};
+
+function body(found: FoundCluster, entries: readonly Keys[], replicas: number): string {
+  const { defaults, hosts } = shortHosts(entries);
+  const fePorts = fePortNames.map(name => [name, unless(found.fe_ports[name], defaultPort(name))]);
+  const ports = keysWithValues({ ...keysOf(defaults['ports']), ...Object.fromEntries(fePorts) });
+  const file = keysWithValues({
+    cluster: found.name ?? 'starrocks',
+    starrocks: { version: found.version ?? RECOMMENDED, ...(found.hasPassword === true && { password: true }) },
+    master_host: found.master_host,
+    default_replication_num: unless(replicas, keys.default_replication_num.default),
+    kafka_host: unless(found.kafka_host, keys.kafka_host.default),
+    ...found.more,
+    defaults: keysWithValues({ ...defaults, ports }),
+    hosts,
+  });
+  return yamlOf(file);
+}
+
+const NOT_ASCII = /[^\0-~]/g;
+
+/** Variables may be in any language. The compiler takes their characters as they are only if they are escaped. */
+function yamlOf(file: Keys): string {
+  const document = new Document(file, { aliasDuplicateObjects: false });
+  for (const { line, scalar } of linesIn(document))
+    if (line.key.endsWith('_env') && String(line.value).search(NOT_ASCII) >= 0) scalar.type = 'QUOTE_DOUBLE';
+  const escaped = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return document
+    .toString({ lineWidth: 0, doubleQuotedAsJSON: true })
+    .replace(/^ *\w+: ".*"$/gm, line => line.replace(NOT_ASCII, escaped));
+}
+
+const unless = <T>(value: T, byDefault: T): T | undefined => (value === byDefault ? undefined : value);
+
+/** StarRocks puts each replica on another machine, and creates no table with more replicas than there are BEs. */
+function replicationOf(
+  { replicas, more }: FoundCluster,
+  entries: readonly Keys[],
+): { replicas: number; notes: string[] } {
+  const wanted = replicas ?? keys.default_replication_num.default;
+  const counts = entries.flatMap(({ be }) => (be === 'none' ? [] : [Number(keysOf(be)['count'] ?? 1)]));
+  const most = replicas === undefined ? counts.length : counts.reduce((sum, count) => sum + count, 0);
+  if (wanted <= most || most === 0 || more?.['shared_data'] !== undefined) return { replicas: wanted, notes: [] };
+  const is = replicas === undefined ? counts.length : `${counts.length} and not ${replicas}`;
+  const reason = `only ${plural(counts.length, 'machine has', 'machines have')} a BE`;
+  return { replicas: counts.length, notes: [`\`default_replication_num\` is ${is}, because ${reason}.`] };
+}
+
+const machinesOf = ({ hosts, master_host }: Cluster, found: FoundCluster): Written['machines'] =>
+  hosts.map(({ address, fe, be }, position) => {
+    const origins = found.hosts[position]?.origins ?? {};
+    const bes = be.filter(({ index }) => index !== 'cn').length;
+    const nodes = [
+      ...(fe === null ? [] : [`${address === master_host ? 'founding' : fe.role} FE (${origins.fe})`]),
+      ...(bes === 0 ? [] : [`${bes === 1 ? 'BE' : `${bes} BEs`} (${origins.be})`]),
+      ...(bes === be.length ? [] : [`CN (${origins.cn})`]),
+    ];
+    return { address, nodes: nodes.join(', ') };
+  });

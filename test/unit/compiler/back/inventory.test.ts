@@ -1,0 +1,69 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { readTopology } from '#compiler/import/import-topology.ts';
+import { Inventory } from '#compiler/import/inventory.ts';
+import { Ledger } from '#compiler/import/ledger.ts';
+import { Unclear } from '#compiler/import/server.ts';
+
+/** Its `record.sh` writes the answers of `ansible-inventory --list`. */
+const FOLDER = join(import.meta.dirname, 'inventories');
+const textOf = (name: string): string => readFileSync(join(FOLDER, name), 'utf8');
+const recorded = readdirSync(FOLDER)
+  .filter(name => /\.(ini|yml)$/.test(name))
+  .map(name => ({ name, answer: JSON.parse(textOf(`${name}.json`)) }));
+
+type Listed = Readonly<Record<string, { readonly hosts?: string[]; readonly children?: string[] }>>;
+
+/** The import keeps every value as text. */
+function asText(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(asText);
+  return value === true ? 'True' : String(value ?? '').trim();
+}
+
+function ofAnsible(groups: Listed, hostvars: Readonly<Record<string, object>>) {
+  const within = (group: string): string[] => [
+    ...(groups[group]?.hosts ?? []),
+    ...(groups[group]?.children ?? []).flatMap(within),
+  ];
+  return Object.fromEntries(
+    within('all').map(machine => [
+      machine,
+      {
+        groups: Object.keys(groups)
+          .filter(group => group !== 'ungrouped' && within(group).includes(machine))
+          .sort(),
+        variables: Object.fromEntries(Object.entries(hostvars[machine] ?? {}).map(([key, one]) => [key, asText(one)])),
+      },
+    ]),
+  );
+}
+
+function ofImport(name: string) {
+  const inventory = readTopology(textOf(name), new Ledger(), 'cluster.yaml');
+  if (!(inventory instanceof Inventory)) throw new Error(`${name} was taken for a topology of StarGo.`);
+  return Object.fromEntries(
+    [...inventory.machines].map(([address, machine]) => {
+      const groups = inventory.groupsOf(machine);
+      const variables = [machine, ...groups].flatMap(one => one.variables).toReversed();
+      return [
+        address,
+        {
+          groups: groups.flatMap(group => (group.name === 'ungrouped' ? [] : [group.name])).sort(),
+          variables: Object.fromEntries(variables.map(one => [one.name, one.items ?? one.text])),
+        },
+      ];
+    }),
+  );
+}
+
+it.each(recorded.filter(({ answer }) => answer !== null))(
+  'each machine of $name has the groups and variables that Ansible gives it',
+  ({ name, answer: { _meta, ...groups } }) => {
+    expect(ofImport(name)).toEqual(ofAnsible(groups, _meta.hostvars));
+  },
+);
+
+it.each(recorded.filter(({ answer }) => answer === null))('$name is refused, as by Ansible', ({ name }) => {
+  expect(() => ofImport(name)).toThrow(Unclear);
+});
