@@ -71,7 +71,7 @@ describe('the FE of a machine whose BE leaves', () => {
 describe('a node with another memory limit restarts', () => {
   it('if anything else differs too', () => {
     const steps = change(FIVE, `be: none, ${FIVE}, ulimits: { nofile: 70000 }`, { memory: 2 * GB });
-    expect(steps.at(-1)).toBe('restart starrocks-fe: its definition differs');
+    expect(steps.at(-1)).toBe('restart starrocks-fe: nofile 655350 → 70000');
   });
 
   it('if its container has not taken the limit, and the plan says why', () => {

@@ -5,7 +5,7 @@ import { formatCommand } from '#compiler/command/format-command.ts';
 import { importCommand, importFiles } from '#compiler/command/import-command.ts';
 import { commandLine } from '#compiler/command/npm-flags.ts';
 import { DeployError } from '../error.ts';
-import { ownRelease } from '../install/own-program.ts';
+import { releaseForUpdate } from '../install/own-program.ts';
 import { listedIn } from '../listed-in.ts';
 import { diskProblem } from '../report/disk-problem.ts';
 import { problemText } from '../report/problem-text.ts';
@@ -341,7 +341,7 @@ program
 
 // The update of another release reads this, so its form must stay.
 program.command('release-files', { hidden: true }).action(() => {
-  process.stdout.write(JSON.stringify(ownRelease()));
+  process.stdout.write(JSON.stringify(releaseForUpdate()));
 });
 
 acceptClusterName(program);

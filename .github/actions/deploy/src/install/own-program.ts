@@ -4,6 +4,7 @@ import { $ } from 'zx/core';
 import { DeployError } from '../error.ts';
 import { hostOf } from '../github/server.ts';
 import { licences } from './licences.ts';
+import { MANIFEST, withNewCommands } from './new-commands.ts';
 import { ORIGIN, PROGRAM, thisRelease } from './program-files.ts';
 import { readIfThere } from './read-if-there.ts';
 import type { Release } from './release.ts';
@@ -18,6 +19,9 @@ export function ownRelease(): Release {
     hint: 'Run the built one: node .github/actions/deploy/dist/index.cjs',
   });
 }
+
+/** Returns the files that an update writes into the repository in the working directory. @throws DeployError E_NOT_BUILT */
+export const releaseForUpdate = (): Release => withNewCommands(ownRelease(), readIfThere(MANIFEST)?.toString() ?? null);
 
 /** The file of the running program; npm starts a link to it. */
 export const ownProgram = (): string => realpathSync(process.argv[1] ?? '');

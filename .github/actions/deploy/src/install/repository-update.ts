@@ -2,7 +2,7 @@
 
 import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { writeWhole } from '#compiler/command/write-whole.ts';
 import { DeployError } from '../error.ts';
 import type { Env } from '../github/client.ts';
@@ -59,7 +59,7 @@ export async function prepareUpdate(input: UpdateInput, env: Env): Promise<Updat
   const close = () => rmSync(work, { recursive: true, force: true });
   try {
     const { program, checked } = await fetchRelease(source, work, input.sha256, env);
-    const [old, next] = [await describe(installed), await describe(program)];
+    const [old, next] = [await describe(installed, folder), await describe(program, folder)];
     if (isNewer(old.version, next.version)) {
       if (input.source !== '') throw olderRelease(old.version, next.version);
       close();
@@ -106,8 +106,9 @@ const run = (program: string, words: readonly string[], folder?: string) =>
     ...(folder === undefined ? {} : { cwd: folder }),
   });
 
-async function describe(program: string): Promise<Release> {
-  const { exitCode, stdout } = await run(program, ['release-files']);
+/** @param folder the repository, for which the release may have a package.json with new commands */
+async function describe(program: string, folder: string): Promise<Release> {
+  const { exitCode, stdout } = await run(resolve(program), ['release-files'], folder);
   if (exitCode === 0) return JSON.parse(stdout);
   throw new DeployError({
     code: 'E_RELEASE',

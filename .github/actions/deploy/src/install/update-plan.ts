@@ -1,4 +1,5 @@
 import { createTwoFilesPatch } from 'diff';
+import { MANIFEST } from './new-commands.ts';
 import type { Files, Release } from './release.ts';
 
 /** A workflow that its owner has changed, or that the run may not write. */
@@ -32,7 +33,8 @@ export function planUpdate(old: Release, next: Release, there: Files, mayWriteWo
     if (mayWriteWorkflows && (there.get(path) ?? '') === from) write.set(path, to);
     else byHand.push({ path, from, to });
   }
-  const remove = Object.keys(old.action).filter(path => there.has(path) && !(path in next.action));
+  const ofProgram = Object.keys(old.action).filter(path => path !== MANIFEST);
+  const remove = ofProgram.filter(path => there.has(path) && !(path in next.action));
   return { write, remove, byHand };
 }
 

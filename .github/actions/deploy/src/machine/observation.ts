@@ -1,5 +1,6 @@
 import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { quote } from '../ssh/quote.ts';
+import { DEFINITION_FILES } from '../world/changed-definitions.ts';
 import { isConf } from '../world/changed-settings.ts';
 import { containersOf, openedPorts, servicesOf } from '../world/place.ts';
 import { type HostWorld, type LockOwner, type Marker, unknown } from '../world/world.ts';
@@ -59,7 +60,7 @@ export function observeArguments(host: CompiledHost, before: SeenBefore): string
       return ['be', name, stateFolder(host, name), one(of(folders, 'state-copy')), String(storage.length), ...storage];
     }),
     ...host.files.flatMap(({ path, service, sha256 }) =>
-      service !== null && isConf(path) ? ['conf', path, sha256] : [],
+      (service !== null && isConf(path)) || DEFINITION_FILES.includes(path) ? ['conf', path, sha256] : [],
     ),
     ...containers.flatMap(service => Object.values(openedPorts(service)).flatMap(port => ['port', String(port)])),
     ...[...new Set(containers.map(({ image }) => image))].flatMap(image =>

@@ -1,14 +1,15 @@
+import { changedDefinitions } from '../world/changed-definitions.ts';
 import { changedSettings, isConf } from '../world/changed-settings.ts';
 import { liveChanges } from '../world/live-changes.ts';
 import { memoryChanges } from '../world/memory-changes.ts';
 import { containerAt, nodeKey, type World } from '../world/world.ts';
 import type { Desired } from './desired.ts';
 
-/** Compares the conf files and env files on the machines with those of this deploy. */
+/** Compares the conf, env and Compose files on the machines with those of this deploy. */
 export function settingsToChange(
   { cluster, files, digests: known = new Map() }: Desired,
   { hosts }: World,
-): Pick<World, 'changed_settings' | 'live_changes' | 'memory_changes'> {
+): Pick<World, 'changed_settings' | 'changed_definitions' | 'live_changes' | 'memory_changes'> {
   const wanted = (address: string, path: string) => files.get(address)?.get(path)?.toString('utf8');
   const now = (address: string, path: string) => {
     const machine = hosts[address];
@@ -25,6 +26,7 @@ export function settingsToChange(
     containerAt(hosts, nodeKey(address, name))?.memory ?? 0;
   return {
     changed_settings: Object.fromEntries(changed),
+    changed_definitions: changedDefinitions(cluster.hosts, { now, wanted }),
     live_changes: liveChanges(cluster, { wanted, now, known }, { hosts }),
     memory_changes: memoryChanges(cluster, { wanted, now, limitNow, known }, { hosts }),
   };

@@ -5,6 +5,7 @@ import type { Problem } from '../error.ts';
 import { type Impact, impacts } from '../plan/impact.ts';
 import { makePlan } from '../plan/plan.ts';
 import { type Bar, timeline } from '../plan/timeline.ts';
+import { changedDefinitions } from '../world/changed-definitions.ts';
 import { liveChanges } from '../world/live-changes.ts';
 import { limitIn, memoryChanges } from '../world/memory-changes.ts';
 import { type RowContract, rowContract } from '../world/row-contract.ts';
@@ -105,6 +106,7 @@ function withSettings(world: World, { head, baseFiles, headFiles }: Sides): Worl
   return {
     ...world,
     changed_settings: settingsBetween(baseFiles, headFiles),
+    changed_definitions: changedDefinitions(head.hosts, texts),
     live_changes: liveChanges(head, texts, world),
     memory_changes: memoryChanges(
       head,

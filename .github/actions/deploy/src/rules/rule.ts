@@ -89,22 +89,25 @@ export const towardsDefinition =
 export const whereTo = (moves: readonly DataMove[]): string =>
   `its data moves to ${moves.map(({ to }) => to).join(' and ')}`;
 
-/**
- * Names the changed settings, or else the files, and the storage that the service gives up. Without changed files, its
- * Compose part differs.
- */
-export function whatDiffers({ world }: View, { key, host, service, machine, container }: Node): string {
-  const stale = new Set(machine === null ? [] : staleFiles(host, machine));
-  const own = host.files.filter(file => file.service === service.name && stale.has(file.path)).map(file => file.path);
+/** Names the changed values of the container, the changed settings or else their files, and the storage that the service gives up. */
+export function whatDiffers(v: View, node: Node): string {
+  const { key, service, container } = node;
   const left = container === null ? [] : leftBehind(service, container);
   const without = left.length === 0 ? '' : `; it no longer uses ${left.join(' and ')} (no tablets there)`;
+  const known = [v.world.changed_definitions?.[key], changeOfFiles(v, node)].filter(one => one !== undefined);
+  if (known.length > 0) return `${known.join(', ')}${without}`;
+  const memory = v.world.memory_changes?.[key];
+  return `${memory?.from === undefined ? 'its definition differs' : limitText(memory)}${without}`;
+}
+
+function changeOfFiles({ world }: View, { host, service, machine }: Node): string | undefined {
+  const stale = new Set(machine === null ? [] : staleFiles(host, machine));
+  const own = host.files.filter(file => file.service === service.name && stale.has(file.path)).map(file => file.path);
   const settings = own.map(path => world.changed_settings?.[`${host.address}/${path}`]);
-  if (own.length > 0 && !settings.includes(undefined)) return `${settings.join(', ')}${without}`;
+  if (own.length > 0 && !settings.includes(undefined)) return settings.join(', ');
   const forced = reasonsToRestart(service.name);
-  if (forced.length > 0) return `${forced.join(', ')}${without}`;
-  const memory = world.memory_changes?.[key];
-  if (own.length === 0) return `${memory?.from === undefined ? 'its definition differs' : limitText(memory)}${without}`;
-  return `${own.join(', ')} ${own.length === 1 ? 'differs' : 'differ'}${without}`;
+  if (forced.length > 0) return forced.join(', ');
+  return own.length === 0 ? undefined : `${own.join(', ')} ${own.length === 1 ? 'differs' : 'differ'}`;
 }
 
 /** Returns `memory limit 2G → 5G`. */

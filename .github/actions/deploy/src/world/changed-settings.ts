@@ -13,8 +13,11 @@ const SHOWN = 3;
  * Names the settings that differ between two versions of a conf file or env file: `qe_max_connection 4096 → 4097`.
  * @returns '' if no setting differs
  */
-export function changedSettings(before: string, after: string): string {
-  const [was, is] = [confValues(before, {}), confValues(after, {})];
+export const changedSettings = (before: string, after: string): string =>
+  changedValues(confValues(before, {}), confValues(after, {}));
+
+/** Does the same for values by their names. */
+export function changedValues(was: ReadonlyMap<string, string>, is: ReadonlyMap<string, string>): string {
   const names = [...new Set([...was.keys(), ...is.keys()])].filter(name => was.get(name) !== is.get(name));
   const more = names.length > SHOWN ? ` and ${names.length - SHOWN} more settings` : '';
   const shown = names.slice(0, SHOWN).map(name => changeOf(name, was.get(name), is.get(name)));

@@ -24,6 +24,8 @@ export interface World {
   readonly old_locations?: Readonly<Record<string, string>>;
   /** By `address/path` of a conf file: `qe_max_connection 4096 → 4097`. Files whose old text is unknown are missing. */
   readonly changed_settings?: Readonly<Record<string, string>>;
+  /** By node key: values that differ in the definition of its container, such as `FLAG true → True`. */
+  readonly changed_definitions?: Readonly<Record<string, string>>;
   /** By node key: settings that a running node can take over without a restart. */
   readonly live_changes?: Readonly<Record<string, LiveChange>>;
   /** By node key: nodes that are to get another share of their machine's memory. */
@@ -120,7 +122,7 @@ export interface HostWorld {
   readonly marker: Marker | null;
   /** SHA-256 by path of every file under deploy_dir that is or could be compiled, without data, logs and state. */
   readonly files: Readonly<Record<string, string>>;
-  /** Texts of conf files and env files that differ from the compiled ones, by path. They may hold secrets. */
+  /** Texts of conf, env and Compose files that differ from the compiled ones, by path. They may hold secrets. */
   readonly texts?: Readonly<Record<string, string>>;
   /** Machines that left the cluster while nobody reached them, by the notes that runs left here. */
   readonly left_unseen?: readonly string[];

@@ -1,0 +1,74 @@
+import { parseDocument } from 'yaml';
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { changedValues } from './changed-settings.ts';
+import { confValues } from './conf-values.ts';
+import { servicesOf } from './place.ts';
+import { nodeKey } from './world.ts';
+
+/** The files of a machine from which Compose makes its containers. */
+export const DEFINITION_FILES: readonly string[] = ['docker-compose.yml', '.env'];
+
+/** Returns the text of a machine's file; undefined if there is none or it is not known. */
+type Texts = (address: string, path: string) => string | undefined;
+
+type Keys = Readonly<Record<string, unknown>>;
+
+/**
+ * Names the values from cluster.yaml that differ in the containers of nodes, by node key: `FLAG true → True`. Nodes are
+ * missing where none differs, or where the old definition is unknown.
+ */
+export function changedDefinitions(
+  hosts: readonly CompiledHost[],
+  { now, wanted }: { readonly now: Texts; readonly wanted: Texts },
+): Readonly<Record<string, string>> {
+  // Machines of the same shape have the same Compose file.
+  const parsed = new Map<string, Keys>();
+  const valuesIn = ([compose = '', env = '']: readonly (string | undefined)[], service: string) => {
+    const services = parsed.get(compose) ?? servicesIn(compose);
+    parsed.set(compose, services);
+    return services[service] === undefined ? undefined : valuesOf(keysOf(services[service]), confValues(env, {}));
+  };
+  const changes = hosts.flatMap(host => {
+    const before = DEFINITION_FILES.map(path => now(host.address, path));
+    const after = DEFINITION_FILES.map(path => wanted(host.address, path));
+    if (before.every((text, at) => text === after[at])) return [];
+    return servicesOf(host).flatMap(({ name }) => {
+      const [was, is] = [valuesIn(before, name), valuesIn(after, name)];
+      const change = was === undefined || is === undefined ? '' : changedValues(was, is);
+      return change === '' ? [] : [[nodeKey(host.address, name), change] as const];
+    });
+  });
+  return Object.fromEntries(changes);
+}
+
+const keysOf = (value: unknown): Keys => (typeof value === 'object' && value !== null ? (value as Keys) : {});
+
+/** Somebody may have spoiled the file on the machine. Then its services are unknown. */
+function servicesIn(compose: string): Keys {
+  try {
+    const document = parseDocument(compose);
+    return document.errors.length > 0 ? {} : keysOf(keysOf(document.toJS())['services']);
+  } catch {
+    return {};
+  }
+}
+
+/** The image and the memory limit have their own words in a plan. */
+function valuesOf(service: Keys, env: ReadonlyMap<string, string>): Map<string, string> {
+  const { environment, ulimits, command, cpuset, cpu_quota, 'x-memory-nodes': memory_nodes } = service;
+  // A definition that a machine has kept is written as by `docker compose config`, with a mapping.
+  const variables = Array.isArray(environment)
+    ? environment.map(line => String(line).split(/=(.*)/s))
+    : Object.entries(keysOf(environment));
+  const run_as = Array.isArray(command) ? command.find((_, at) => /\/as-user\.sh$/.test(command[at - 1])) : undefined;
+  const limits = Object.entries(keysOf(ulimits)).map(([name, limit]) => [name, keysOf(limit)['hard'] ?? limit]);
+  const filledIn = (value: unknown): string =>
+    String(value).replace(/\$\$|\$\{(\w+)\}/g, (whole, name?: string) =>
+      name === undefined ? '$' : (env.get(name) ?? whole),
+    );
+  return new Map(
+    [...variables, ...Object.entries({ run_as, cpuset, memory_nodes, cpu_quota }), ...limits].flatMap(
+      ([name, value]) => (value === undefined ? [] : [[String(name), filledIn(value)] as const]),
+    ),
+  );
+}

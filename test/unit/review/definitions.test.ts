@@ -1,0 +1,36 @@
+import { expect, it } from 'vitest';
+import { review } from '#deploy/review/review.ts';
+import { changedDefinitions } from '#deploy/world/changed-definitions.ts';
+import { side, sides, three, yaml } from './sides.ts';
+
+const headline = (before: string, after: string): string =>
+  review(sides(yaml(three, `defaults: { ${before} }\n`), yaml(three, `defaults: { ${after} }\n`))).headline;
+
+it.each([
+  ['fe_env: { FLAG: "true" }', 'fe_env: { FLAG: "True" }', 'restarts 3 FEs (FLAG true → True)'],
+  ['be_env: { PRICE: "1$" }', 'be_env: {}', 'restarts 3 BEs (PRICE 1$ → default)'],
+  ['be: { cpuset: "12" }', 'be: { cpuset: "1,2" }', 'restarts 3 BEs (cpuset 12 → 1,2)'],
+  ['run_as: "10001000"', 'run_as: "1000"', '(run_as 10001000 → 1000)'],
+  ['fe_env: { A: b }', 'fe_env: { A: c }, fe_conf: { qe_max_connection: 9 }', 'A b → c, qe_max_connection = 9'],
+])('a restart for %s → %s names the value', (before, after, said) => {
+  expect(headline(before, after)).toContain(said);
+});
+
+it('a secret among the variables is named without its values', () => {
+  const said = headline('fe_env: { DB_PASSWORD: hunter2 }', 'fe_env: { DB_PASSWORD: hunter3 }');
+  expect(said).toContain('(another DB_PASSWORD)');
+});
+
+it.each([
+  [
+    'is kept as Compose prints it',
+    'services: { starrocks-fe: { environment: { FLAG: "true", TZ: UTC }, ulimits: { nofile: { hard: 655350 }, nproc: { hard: 65535 } } } }',
+    { '192.168.1.10/starrocks-fe': 'FLAG true → True' },
+  ],
+  ['is no YAML', 'services: {', {}],
+])('the definition on a machine %s', (_how, compose, changes) => {
+  const { json, files } = side(yaml(three, 'defaults: { fe_env: { FLAG: "True", TZ: UTC } }\n'));
+  const wanted = (address: string, path: string) => files.get(`hosts/${address}/${path}`);
+  const now = (address: string, path: string) => (path === '.env' ? wanted(address, path) : compose);
+  expect(changedDefinitions(json.hosts.slice(0, 1), { now, wanted })).toEqual(changes);
+});
