@@ -42,8 +42,9 @@ export function isFirstDraft(file: string): boolean {
 
 /** The file as of the newest commit that this branch and the main branch share; null if git has none. */
 function committed(file: string): string | null {
-  const shared = git(file, 'merge-base', 'HEAD', 'origin/HEAD')?.trim() ?? 'HEAD';
-  return git(file, 'show', `${shared}:./${basename(file)}`);
+  // Only a clone has origin/HEAD. The workflows deploy from main.
+  const shared = git(file, 'merge-base', 'HEAD', 'origin/HEAD') ?? git(file, 'merge-base', 'HEAD', 'origin/main');
+  return git(file, 'show', `${shared?.trim() ?? 'HEAD'}:./${basename(file)}`);
 }
 
 /** Runs git in the folder of a file. Returns its output, or null if it fails. */

@@ -72,6 +72,14 @@ it('nor does it stay after a commit on a branch, where a review has refused it',
   git('checkout', '-q', '-f', 'main');
 });
 
+it('nor in a repository that was pushed and never cloned, which has no origin/HEAD', () => {
+  git('symbolic-ref', '--delete', 'refs/remotes/origin/HEAD');
+  git('checkout', '-q', 'other-ports');
+  declare('');
+  expect(compiled()).toEqual({ fe: 9030, be: 8040 });
+  git('checkout', '-q', '-f', 'main');
+});
+
 it('a port of the main branch stays without its line, because nodes may run with it', () => {
   declare(OTHERS);
   compiled();
