@@ -1,4 +1,4 @@
-import { isIpv4, shortIpv6, splitPort } from '../contract/address.ts';
+import { isIpv4, isIpv6, isName, parseIpv4, shortIpv6, splitPort } from '../contract/address.ts';
 import { withoutZeros } from '../rules/address-slip.ts';
 import { isAddress } from '../rules/addresses.ts';
 import { definitions, keys } from '../schema/cluster-yaml.ts';
@@ -11,20 +11,55 @@ const usual: ReadonlySet<number> = new Set([
   ...Object.values(keys.monitoring.properties.ports.properties).map(port => port.default),
 ]);
 
+/** A machine as `ip address` shows it, or as a URL with a port. */
+const WRITTEN = /^["']*(?:(?<member>[^/]+)\/(?<prefix>\d{1,3})|(?:http:\/\/)?(?<server>[^/]+?)\/?)["',;]*$/;
+
 /**
- * Finds the IP address in a text that holds nothing else of importance: zeros in front of its numbers, the prefix of its
- * network, brackets, the usual port of a service, quotes, or what separates the entries of a list.
- * @returns undefined if it is not clear which machine the text names
+ * Reads a text that names one machine: its name or its address, perhaps with zeros in front of its numbers, the prefix of
+ * its network, brackets, the port of a service, quotes, or what separates the entries of a list.
+ * @param ports those that say nothing new behind this address
+ * @returns undefined if it is not clear which machine the text names, or if the text says more
  */
+export function machineIn(text: string, ports: ReadonlySet<number> = usual): string | undefined {
+  const { member, prefix, server = '' } = WRITTEN.exec(text.trim())?.groups ?? {};
+  if (member !== undefined) {
+    const address = ipIn(member);
+    return address !== undefined && isInNetwork(address, Number(prefix)) ? address : undefined;
+  }
+  const { host, port } = splitPort(server);
+  if (port !== undefined && !ports.has(Number(port))) return undefined;
+  return ipIn(host) ?? (isName(host) && isAddress(host) ? host : undefined);
+}
+
+/** The same for a text that must be an IP address. */
 export function addressIn(text: string): string | undefined {
-  const bare = text
-    .trim()
-    .replace(/^["']+|["',;]+$/g, '')
-    .replace(/:[\da-f]*:/i.test(text) ? /\/(\d{1,2}|1[0-2]\d)$/ : /\/\d{1,2}$/, '');
-  const { host, port } = splitPort(bare.replaceAll(/^http:\/\/|\/$/g, ''));
-  if (port !== undefined && !usual.has(Number(port))) return undefined;
-  const ipv6 = shortIpv6(/^\[.*\]$/.test(host) ? host.slice(1, -1) : bare);
+  const machine = machineIn(text);
+  return machine === undefined || isName(machine) ? undefined : machine;
+}
+
+function ipIn(host: string): string | undefined {
+  const ipv6 = shortIpv6(/^\[.*\]$/.test(host) ? host.slice(1, -1) : host);
   if (ipv6 !== undefined) return isAddress(ipv6) ? ipv6 : undefined;
   const address = withoutZeros(host);
   return isIpv4(address) ? address : undefined;
+}
+
+/** The first address of a network is the network itself, and in IPv4 the last one means all of its machines. */
+function isInNetwork(address: string, prefix: number): boolean {
+  const bits = bitsOf(address);
+  const own = bits.slice(prefix);
+  if (prefix === 0 || prefix > bits.length) return false;
+  // Networks of one or two addresses have only machines (RFC 3021, RFC 6164).
+  return own.length < 2 || (own.includes('1') && (own.includes('0') || isIpv6(address)));
+}
+
+function bitsOf(address: string): string {
+  const bits = (parts: readonly number[], width: number): string =>
+    parts.map(part => part.toString(2).padStart(width, '0')).join('');
+  const ipv4 = parseIpv4(address);
+  if (ipv4 !== undefined) return bits(ipv4, 8);
+  const [head = '', tail = ''] = address
+    .split('::')
+    .map(half => bits(half.match(/\w+/g)?.map(group => Number.parseInt(group, 16)) ?? [], 16));
+  return head.padEnd(128 - tail.length, '0') + tail;
 }

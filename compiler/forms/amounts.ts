@@ -19,6 +19,16 @@ export function sizeText(amount: string, unit: string, accepts: (text: string) =
   return [...whole, ...least].map(({ name, count }) => `${Math.floor(count)}${name}`).find(accepts);
 }
 
+/** Returns the bytes of an amount with the unit `K`, `M`, `G` or `T`, or '' for bytes. They may have a fraction. */
+export const bytesOf = (amount: string, unit: string): number =>
+  times(amount, (sizes[unit.charAt(0).toUpperCase()] ?? 1 / 1024) * 1024);
+
+/** Multiplies a decimal number without the error of binary fractions, in which 1.1 hours are no whole seconds. */
+function times(amount: string, factor: number): number {
+  const [whole = '', fraction = ''] = amount.split('.');
+  return (Number(whole + fraction) * factor) / 10 ** fraction.length;
+}
+
 const durations: readonly (readonly [unit: string, milliseconds: number])[] = [
   ['ms|msecs?|millis|milliseconds?', 1],
   ['s|secs?|seconds?', 1000],
@@ -26,13 +36,14 @@ const durations: readonly (readonly [unit: string, milliseconds: number])[] = [
   ['h|hrs?|hours?', 3_600_000],
   ['d|days?', 86_400_000],
   ['w|weeks?', 7 * 86_400_000],
+  ['y|yrs?|years?', 365 * 86_400_000],
 ];
 
 /** Lets a pattern match letters in any case: editors know no flags. */
 export const anyCase = (pattern: string): string =>
   pattern.replaceAll(/[a-z]/gi, letter => `[${letter.toUpperCase()}${letter.toLowerCase()}]`);
 
-const part = `(?:[0-9]+(?:\\.[0-9]+)? *(?:${anyCase(durations.map(([unit]) => unit).join('|'))}))`;
+const part = `(?:(?:[0-9]+(?:\\.[0-9]+)?|\\.[0-9]+) *(?:${anyCase(durations.map(([unit]) => unit).join('|'))}))`;
 
 /** `5m`, `1h30m`, `90 seconds`. */
 export const durationPattern = `${part}(?: *${part})*`;
@@ -42,8 +53,24 @@ const duration = new RegExp(`^ *${durationPattern} *$`);
 export function milliseconds(text: string): number | undefined {
   if (!duration.test(text)) return undefined;
   const parts = [...text.matchAll(/([\d.]+) *([a-z]+)/gi)];
-  return parts.reduce((sum, [, amount, unit = '']) => {
+  return parts.reduce((sum, [, amount = '', unit = '']) => {
     const [, length = 0] = durations.find(([names]) => new RegExp(`^(?:${names})$`, 'i').test(unit)) ?? [];
-    return sum + Number(amount) * length;
+    return sum + times(amount, length);
   }, 0);
+}
+
+/**
+ * Writes a duration as a whole number of hours, days, weeks or years.
+ * @param accepts some keys take only some units
+ */
+export function periodText(text: string, accepts: (text: string) => boolean): string | undefined {
+  // Beside days and years, `M` may be a month.
+  if (/[\d ]M(?![A-Za-z])/.test(text)) return undefined;
+  // The unit that the user chose stays: 7 days are not written as 1w.
+  const own = /([hdwy])[a-z]*$/i.exec(text)?.slice(1, 2) ?? [];
+  return [...own, 'd', 'h']
+    .map(unit => ({ unit: unit.toLowerCase(), count: (milliseconds(text) ?? 0) / (milliseconds(`1${unit}`) ?? 1) }))
+    .filter(({ count }) => Number.isInteger(count))
+    .map(({ unit, count }) => `${count}${unit}`)
+    .find(accepts);
 }

@@ -1,12 +1,14 @@
 import { readConfValue } from '../rules/conf-values.ts';
 import { bareHostKey } from '../rules/host-key.ts';
+import { keys } from '../schema/cluster-yaml.ts';
 import schema from '../schema/keys.json' with { type: 'json' };
 import { isConfReader, resolve, type SchemaNode, schemaOfKey, typesOf } from '../schema/keys.ts';
 import type { Edit } from '../source/edit.ts';
-import { type Node, type ScalarNode, withItems, withValues } from '../source/node.ts';
+import { child, integer, type Node, type ScalarNode, text as textOf, withItems, withValues } from '../source/node.ts';
 import type { Span } from '../source/span.ts';
+import { addressIn, machineIn } from './address.ts';
 import { type Clean, cleanValue, mayBeEmpty } from './clean-value.ts';
-import { readKind } from './kinds.ts';
+import { readKind, withoutEdges } from './kinds.ts';
 import { isList, scalarOf, yamlText } from './yaml-text.ts';
 
 /** The place of a value that was written in another form, and the clean form in which it was read. */
@@ -24,7 +26,7 @@ export interface Taken {
 export function takeForms(root: Node): { root: Node; taken: Taken[] } {
   const taking = new Taking();
   const clean = taking.visit(root, schema);
-  return { root: clean, taken: [...taking.taken.values()].toSorted((a, b) => a.at.start - b.at.start) };
+  return { root: clean, taken: taking.taken() };
 }
 
 /**
@@ -43,10 +45,33 @@ export function takenIn(values: readonly Taken[], characters: readonly Edit[]): 
   return all.toSorted((a, b) => a.at.start - b.at.start);
 }
 
+const MOVING: SchemaNode = keys.clients.properties.address;
+
+/** Blanks, quotes and invisible characters. */
+const LEFT_BY_COPY = '(?:[\\t\\r"\'„‚\\p{Zs}\\p{Cf}\\p{Pi}\\p{Pf}])*';
+const PATH = new RegExp(`^${LEFT_BY_COPY}(?:file://)?(/[^\\s/"'][^\\s"']*?)[,;，；]*${LEFT_BY_COPY}$`, 'u');
+
 class Taking {
   /** By place: a value that several hosts share through an alias is one. */
-  readonly taken = new Map<number, Taken>();
+  private readonly forms = new Map<number, Taken>();
+  /** Whether all uses of a value were read as the same, by its place. */
+  private readonly readAs = new Map<number, { readonly first: Node; isAgreed: boolean }>();
   private readonly seen = new Map<Node, Map<SchemaNode, Node>>();
+
+  /** Leaves out a value with an anchor whose uses differ: `30s` is 30 for one key and 30000 for another. */
+  taken(): Taken[] {
+    const agreed = [...this.forms.values()].filter(({ at }) => this.readAs.get(at.start)?.isAgreed);
+    return agreed.toSorted((a, b) => a.at.start - b.at.start);
+  }
+
+  /** Notes one use of a value, and returns what it was read as. */
+  private used(node: Node, clean: Node): Node {
+    if (node.kind !== 'scalar') return clean;
+    const before = this.readAs.get(node.at.start);
+    if (before === undefined) this.readAs.set(node.at.start, { first: clean, isAgreed: true });
+    else before.isAgreed &&= JSON.stringify(before.first) === JSON.stringify(clean);
+    return clean;
+  }
 
   visit(node: Node, reference: SchemaNode): Node {
     const described = resolve(reference);
@@ -54,7 +79,7 @@ class Taking {
     const before = this.seen.get(node);
     const known = before?.get(described);
     if (known !== undefined) return known;
-    const clean = this.read(node, described);
+    const clean = this.used(node, this.read(node, described));
     if (node.kind !== 'scalar') this.seen.set(node, new Map([...(before ?? []), [described, clean]]));
     return clean;
   }
@@ -63,11 +88,16 @@ class Taking {
     const { properties, 'x-kind': kind = '' } = described;
     if (node.kind === 'list') return withItems(node, item => this.visit(item, described.items ?? {}));
     if (node.kind === 'map') {
-      if (properties === undefined) return withValues(node, (value, name) => this.line(value, name, kind));
-      return withValues(node, (value, name) => {
+      if (properties === undefined)
+        return withValues(node, (value, name) => this.used(value, this.line(value, name, kind)));
+      const clean = withValues(node, (value, name) => {
         const inner = schemaOfKey(described, name);
-        return inner === undefined ? value : this.visit(value, inner);
+        return inner === undefined || inner === MOVING ? value : this.visit(value, inner);
       });
+      if (described !== keys.clients) return clean;
+      return withValues(clean, (value, name) =>
+        name === 'address' ? this.used(value, this.movingAddress(value, clean)) : value,
+      );
     }
     if (node.value === null && mayBeEmpty(described)) return nodeOf({}, node.at);
     if (kind === 'options') return unfolded(node);
@@ -76,7 +106,20 @@ class Taking {
     if (typesOf(described).includes('integer') && /^\d+\.\d{3,}$/.test(node.source))
       return { ...node, value: node.source };
     const clean = cleanValue(node, described);
-    return clean === undefined ? node : this.take(node, clean);
+    if (clean !== undefined) return this.take(node, clean);
+    // The message must be about the list that is missing, and not about line breaks.
+    return typesOf(described).includes('array') ? unfolded(node) : node;
+  }
+
+  /** Behind the address of clients, only the ports of their proxy say nothing new. */
+  private movingAddress(node: Node, clients: Node): Node {
+    const written = textOf(node)?.value;
+    if (node.kind !== 'scalar' || written === undefined) return node;
+    const ports = (['port', 'http_port'] as const).map(
+      name => integer(child(clients, name))?.value ?? keys.clients.properties[name].default,
+    );
+    const address = machineIn(withoutEdges(written), new Set(ports));
+    return address === undefined ? node : this.take(node, address);
   }
 
   /** Reads a value below a key of the user's own, such as a line of `fe_conf`. */
@@ -88,7 +131,7 @@ class Taking {
     if (kind === 'environment') return typeof node.value === 'boolean' ? { ...node, value: node.source } : bare;
     const whole = typeof bare.value === 'string' ? bare.value.trim() : bare.source;
     // No property of a bucket ends like an entry of a list.
-    const text = kind === 'volume' ? whole.replace(/[,;]+$/, '') : whole;
+    const text = kind === 'volume' ? whole.replace(/[,;]+$/, '').trimEnd() : whole;
     const clean = cleanLine(name, text, kind);
     const isSame = clean === undefined || clean === text;
     return isSame && (text === bare.value || typeof bare.value !== 'string') ? bare : this.take(bare, clean ?? text);
@@ -103,23 +146,22 @@ class Taking {
     const written = /\.(xml|ya?ml|json|p12|jks|keytab|pem|crt|key|jar)$/.test(name)
       ? String(node.value).trimEnd()
       : String(node.value);
-    const [, path] =
-      /^(?:[^!-~\n]|["'])*(?:file:\/\/)?(\/[^\s/"'][^\s"']*?)[,;]*(?:[^!-~\n]|["'])*$/.exec(written) ?? [];
+    const [, path] = PATH.exec(written) ?? [];
     return path === undefined || path === node.value ? node : this.take(node, path);
   }
 
   private take(node: ScalarNode, clean: Clean): Node {
     // Blanks around a value, and the line break at the end of a folded one, are no other form.
     const isSame = typeof node.value === 'string' && node.value.trim() === clean;
-    if (!isSame && !this.taken.has(node.at.start))
-      this.taken.set(node.at.start, { at: node.at, clean: yamlText(clean) });
+    if (!isSame && !this.forms.has(node.at.start))
+      this.forms.set(node.at.start, { at: node.at, clean: yamlText(clean) });
     return nodeOf(clean, node.at);
   }
 }
 
 function cleanLine(name: string, text: string, kind: string): Clean | undefined {
   if (kind === 'variables') return readKind('variable', text);
-  if (kind === 'addresses') return readKind('address', text);
+  if (kind === 'addresses') return addressIn(withoutEdges(text));
   const { clean } = isConfReader(kind) ? readConfValue(name, text, kind) : {};
   return clean === undefined ? undefined : scalarOf(clean);
 }

@@ -64,9 +64,9 @@ export const kindOfNumber = ({ 'x-kind': kind, minimum }: SchemaNode): string =>
   kind ?? (minimum === -1 ? 'limit' : 'whole');
 
 /** The schema's patterns of these kinds also match forms that are not clean, such as `4.1.08`. */
-const looselyDescribed: ReadonlySet<string> = new Set(['compact', 'image', 'location', 'server', 'version']);
+const looselyDescribed: ReadonlySet<string> = new Set(['image', 'location', 'server', 'servers', 'version']);
 
-const numeric: ReadonlySet<string> = new Set(['size', 'share', 'compact']);
+const numeric: ReadonlySet<string> = new Set(['size', 'memory', 'share', 'cpuset', 'owner']);
 
 function singleValue(value: string | number | boolean, text: string, schema: SchemaNode): Clean | undefined {
   const { 'x-kind': kind = '' } = schema;
@@ -82,10 +82,7 @@ function singleValue(value: string | number | boolean, text: string, schema: Sch
   if (types.includes('integer') || types.includes('number')) {
     const isNumber = (clean: string): boolean => isClean(Number(clean), schema);
     const read = readKind(kindOfNumber(schema), text, isNumber);
-    if (read !== undefined) return Number(read);
-    return types.includes('number') && /^\d*\.?\d+$/.test(withoutEdges(text)) && isNumber(withoutEdges(text))
-      ? Number(withoutEdges(text))
-      : undefined;
+    return read === undefined ? undefined : Number(read);
   }
   if (schema.enum !== undefined) return wordIn(text, schema);
   if (schema.pattern === '^none$') return isNothing(text) || text === '0' ? 'none' : undefined;
@@ -112,7 +109,8 @@ function wordIn(text: string, schema: SchemaNode): string | undefined {
 
 /** Reads a list from one text, whose entries have blanks, commas or semicolons between them. */
 function listIn(text: string, item: SchemaNode): Clean | undefined {
-  if (isNothing(text)) return undefined;
+  // In a block of text, YAML takes a comment for a part of it.
+  if (isNothing(text) || /(^|\s)#/.test(text)) return undefined;
   // StarRocks writes `/disk1,medium:SSD;/disk2`.
   const parts = text
     .replaceAll(/,\s*(medium|capacity)\s*:\s*/gi, (_, key: string) => `,${key.toLowerCase()}:`)
@@ -153,6 +151,8 @@ function countIn(text: string, schema: SchemaNode): Clean | undefined {
 function folderIn(text: string, folder: SchemaNode): Clean | undefined {
   const [path = '', ...settings] = text.split(',').map(part => part.trim());
   const entries = [['path', path], ...settings.map(setting => setting.split(/\s*:\s*/))];
+  if (entries.some(entry => entry.length > 2) || new Set(entries.map(([key]) => key)).size < entries.length)
+    return undefined;
   const read = entries.map(([key = '', value = '']): [string, Clean | undefined] => {
     const schema = schemaOfKey(folder, key);
     return [key, schema === undefined ? undefined : singleValue(value, value, resolve(schema))];

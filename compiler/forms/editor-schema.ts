@@ -80,12 +80,11 @@ function formsOf(node: SchemaNode): Json[] {
       text(withEdges(anyCase([...node.enum, FOLLOWER, '0|1', NOTHING].join('|')))),
       { type: ['boolean', 'integer'] },
     ];
-  if (types.includes('integer') || types.includes('number'))
-    return [text(patternOf(kindOfNumber(node))), ...(types.includes('number') ? [text(withEdges('[0-9.]+'))] : [])];
+  if (types.includes('integer') || types.includes('number')) return [text(patternOf(kindOfNumber(node)))];
   if (isSingle && node.pattern !== undefined) {
     const numbers = kind === 'share' ? [{ type: 'number', exclusiveMinimum: 0, exclusiveMaximum: 1 }] : [];
-    const bytes = kind === 'share' || kind === 'size' ? [{ type: 'integer', minimum: 1_000_000 }] : [];
-    const counted = kind === 'compact' ? [{ type: 'integer' }] : [];
+    const bytes = ['share', 'size', 'memory'].includes(kind) ? [{ type: 'integer', minimum: 1_000_000 }] : [];
+    const counted = kind === 'cpuset' || kind === 'owner' ? [{ type: 'integer' }] : [];
     // Every text may have blanks around it, or run over several lines.
     const form = patternOf(kind) ?? withEdges(node.pattern.replace(/^\^|\$$/g, ''));
     return [...truth, text(kind === 'host_key' ? undefined : form), ...numbers, ...bytes, ...counted];

@@ -1,8 +1,11 @@
-/** The forms in which people write a value of each kind. Whatever is clear is read as its clean form. */
+/**
+ * The grammar of each kind of value: the forms in which people write it, and the clean form that each of them means. A form
+ * matches the whole text. It never joins two numbers or words, and leaves out only what says nothing about the value.
+ */
 
 import { VARIABLE } from '../rules/secret-conf.ts';
-import { addressIn } from './address.ts';
-import { anyCase, durationPattern, milliseconds, sizeText } from './amounts.ts';
+import { addressIn, machineIn } from './address.ts';
+import { anyCase, bytesOf, durationPattern, milliseconds, periodText, sizeText } from './amounts.ts';
 
 type Read = (groups: readonly string[], accepts: (text: string) => boolean) => string | undefined;
 
@@ -11,19 +14,35 @@ type Form = readonly [pattern: string, read: Read];
 
 const number = '([0-9]+(?:\\.[0-9]+)?)';
 
-const size: readonly Form[] = [
-  [`${number} *([KMGTkmgt])[Ii]?[Bb]?`, ([amount = '', unit = ''], accepts) => sizeText(amount, unit, accepts)],
-  [
-    `${number} *(${anyCase('kilo|mega|giga|tera|kibi|mebi|gibi|tebi')})${anyCase('bytes?')}`,
-    ([amount = '', unit = ''], accepts) => sizeText(amount, unit, accepts),
-  ],
-  // Fewer digits may be any unit.
-  ['([0-9]{7,16}) *[Bb]?', ([amount = ''], accepts) => sizeText(amount, '', accepts)],
+/** An amount and its unit. */
+const withUnit = [
+  `${number} *([KMGTkmgt])[Ii]?[Bb]?`,
+  `${number} *(${anyCase('kilo|mega|giga|tera|kibi|mebi|gibi|tebi')})${anyCase('bytes?')}`,
 ];
+
+const sizeWithUnit = withUnit.map(
+  (pattern): Form => [pattern, ([amount = '', unit = ''], accepts) => sizeText(amount, unit, accepts)],
+);
+
+/** Fewer digits may be any unit. */
+const inBytes = '([0-9]{7,16}) *[Bb]?';
+
+const size: readonly Form[] = [...sizeWithUnit, [inBytes, ([amount = ''], accepts) => sizeText(amount, '', accepts)]];
+
+/** `free` prints KiB. As bytes, that is up to 3 GiB for machines of up to 3 TiB, and hardly ever whole MiB. */
+const mayBeKibibytes = (count: number): boolean => count < 3 * 2 ** 30 && count % 2 ** 20 !== 0;
+
+/** Entries with commas between them. Blanks may stand beside the signs of the list, and nowhere else. */
+const listOf = (entry: string, signs: RegExp): Form => [
+  `(${entry}(?: *, *${entry})*)`,
+  ([list = '']) => list.replaceAll(signs, '$1'),
+];
+
+const PERIODS: Readonly<Record<string, string>> = { hourly: '1h', daily: '1d', nightly: '1d', weekly: '1w' };
 
 const whole: readonly Form[] = [
   // `13.000` is thirteen thousand in half of the world.
-  ['\\+?([0-9][0-9_]*)(?:\\.0{1,2})?', ([digits = '']) => plainNumber(digits)],
+  ['\\+?([0-9]+(?:_[0-9]{3,4})*)(?:\\.0{1,2})?', ([digits = '']) => plainNumber(digits)],
   ['(0x[0-9A-Fa-f]+|0o[0-7]+)', ([digits = '']) => String(Number(digits))],
   ['([1-9][0-9]{0,2}(?:,[0-9]{3})+)', ([digits = '']) => plainNumber(digits)],
   ['-1', () => '-1'],
@@ -47,12 +66,27 @@ const kinds = {
     ],
   ],
   period: [
-    [
-      `([0-9]+) *${anyCase('(h|hours?|d|days?|w|weeks?|y|years?)')}`,
-      ([count = '', unit = '']) => `${Number(count)}${unit.charAt(0).toLowerCase()}`,
-    ],
+    [`(${durationPattern})`, ([text = ''], accepts) => periodText(text, accepts)],
+    [`@?(${anyCase(Object.keys(PERIODS).join('|'))})`, ([word = '']) => PERIODS[word.toLowerCase()]],
   ],
   size,
+  /** Of a whole machine. */
+  memory: [
+    ...sizeWithUnit,
+    [inBytes, ([count = ''], accepts) => (mayBeKibibytes(Number(count)) ? undefined : sizeText(count, '', accepts))],
+  ],
+  /** An amount to the byte. */
+  bytes: [...withUnit, '([0-9]+) *[Bb]'].map(
+    (pattern): Form => [
+      pattern,
+      ([amount = '', unit = '']) => (Number.isInteger(bytesOf(amount, unit)) ? `${bytesOf(amount, unit)}` : undefined),
+    ],
+  ),
+  cpus: [
+    [`\\+?([0-9]*\\.?[0-9]+)(?: *${anyCase('(?:v?cpus?|cores?)')})?`, ([count]) => count],
+    // Thousandths, as Kubernetes counts.
+    ['([0-9]+)m', ([count]) => String(Number(count) / 1000)],
+  ],
   share: [
     [`([0-9]+)(?:\\.0+)? *(?:%|${anyCase('percent')})`, ([percent = '']) => `${Number(percent)}%`],
     ['(0?\\.[0-9]{1,2}0*)', ([share = '']) => `${Math.round(Number(share) * 100)}%`],
@@ -107,9 +141,20 @@ const kinds = {
     ['\\[([0-9A-Fa-f:.]+)\\]', ([host]) => host],
     ['(?:ssh://)?([A-Za-z0-9_.:-]+?)[./]?', ([host = '']) => (/^[\d.]+$/.test(host) ? addressIn(host) : host)],
   ],
-  address: [['(.*)', ([text = '']) => addressIn(text)]],
-  /** Several values without blanks between them. */
-  compact: [['(.*)', ([text = '']) => text.replaceAll(/\s+/g, '')]],
+  address: [['(.*)', ([text = '']) => machineIn(text)]],
+  /** CPUs or NUMA nodes, as Docker takes them. */
+  cpuset: [listOf('[0-9]+(?: *- *[0-9]+)?', / *([,-]) */g)],
+  servers: [listOf('[A-Za-z0-9_.:-]+', / *(,) */g)],
+  /** A user, and perhaps a group. */
+  owner: [['([0-9]+)(?: *: *([0-9]+))?', ([user, group]) => (group === undefined ? user : `${user}:${group}`)]],
+  registry: [
+    [
+      '(docker://|https?://)?([^/ ]+)((?:/[^/ ]+)*)/?',
+      // In a URL, `/v2` may be where every registry has its API, or a folder.
+      ([scheme, server = '', folder = '']) =>
+        scheme !== undefined && /^\/v2(\/|$)/.test(folder) ? undefined : `${server}${folder.toLowerCase()}`,
+    ],
+  ],
 } satisfies Readonly<Record<string, readonly Form[]>>;
 
 const plainNumber = (digits: string): string => digits.replaceAll(/[_,]/g, '').replace(/^0+(?=\d)/, '');

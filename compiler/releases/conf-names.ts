@@ -4,13 +4,20 @@ import { everyDefault, FE_KEYS } from './fe-default.ts';
 /** The keys of cluster.yaml that hold the lines of a conf file. */
 export type ConfFile = 'fe_conf' | 'be_conf';
 
+/** The keys of be.conf that config.h of 4.1 declares as integers, with their width. */
+const bitsOfBe: ReadonlyMap<string, bigint> = new Map([
+  ...names.be_int16.map(name => [name, 16n] as const),
+  ...names.be_int32.map(name => [name, 32n] as const),
+  ...names.be_int64.map(name => [name, 64n] as const),
+]);
+
 /**
  * Every key that fe.conf and be.conf have had since 3.3, and every variable of SQL sessions (Config.java, config.h and
  * SessionVariable.java, up to 4.2). Patch releases bring new keys, so a name that is missing here may still be right.
  */
 export const confNames: Readonly<Record<ConfFile, ReadonlySet<string>>> = {
   fe_conf: new Set([...FE_KEYS, ...names.fe]),
-  be_conf: new Set([...names.be_numbers, ...names.be_others]),
+  be_conf: new Set([...bitsOfBe.keys(), ...names.be_numbers, ...names.be_truths, ...names.be_others]),
 };
 
 /** Without those that are also keys of a conf file. */
@@ -28,7 +35,7 @@ const feKinds: readonly (readonly [ConfKind, RegExp])[] = [
   ['number', /^-?\d+(\.\d+)?$/],
 ];
 
-const ofBe = { numbers: new Set(names.be_numbers), others: new Set(names.be_others) };
+const ofBe = { numbers: new Set(names.be_numbers), truths: new Set(names.be_truths), others: new Set(names.be_others) };
 
 /**
  * Returns the kind of a key's values, or undefined if every text is one, or nobody knows. Sources: the defaults of an FE,
@@ -39,6 +46,8 @@ export function confKind(file: ConfFile, name: string): ConfKind | undefined {
     const byDefault = texts.has(name) ? [] : everyDefault(name);
     return byDefault.length === 0 ? undefined : feKinds.find(([, form]) => byDefault.every(one => form.test(one)))?.[0];
   }
+  if (bitsOfBe.has(name)) return 'whole';
+  if (ofBe.truths.has(name)) return 'truth';
   if (ofBe.numbers.has(name)) return /(?<!^starlet_.*)_(percent|num|count|bytes|port)$/.test(name) ? 'whole' : 'number';
   if (!ofBe.others.has(name)) return undefined;
   if (/^(datacache|block_cache)_(disk|mem)_size$|^storage_page_cache_limit$/.test(name)) return 'memory';
@@ -47,5 +56,11 @@ export function confKind(file: ConfFile, name: string): ConfKind | undefined {
 
 const ofJavaInt: ReadonlySet<string> = new Set(names.fe_int);
 
-/** Returns the largest whole number that an FE reads for a key, by the column `Type` of real FEs of 4.1 and 4.2. */
-export const largestOfFe = (name: string): bigint => (ofJavaInt.has(name) ? 2n ** 31n : 2n ** 63n) - 1n;
+/** Returns the largest whole number that a node reads for a key. For an FE, by the column `Type` of real ones of 4.1 and 4.2. */
+export function largestOf(file: ConfFile, name: string): bigint {
+  const bits = file === 'be_conf' ? (bitsOfBe.get(name) ?? 64n) : ofJavaInt.has(name) ? 32n : 64n;
+  return 2n ** (bits - 1n) - 1n;
+}
+
+/** An FE reads every other text as false, but for these keys it does not start then (ConfigBase.validateConfValue). */
+export const onlyTrueOrFalse: ReadonlySet<string> = new Set(['http_request_ssl_verification_required']);

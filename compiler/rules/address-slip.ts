@@ -1,4 +1,4 @@
-import { isIpv4, shortIpv6 } from '../contract/address.ts';
+import { isHostName, isIpv4, isName, shortIpv6 } from '../contract/address.ts';
 
 /** A number up to 255. */
 const part = '(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
@@ -15,8 +15,20 @@ const range = new RegExp(
 /** `192.168.1.10,11,12` */
 const ends = new RegExp(`^${leading}[[{]?(\\d{1,3}(?:\\s*[,;]\\s*\\d{1,3})+)[\\]}]?$`);
 
+/** `db-[3:5].internal`, `db[01-12]`, `db-{3..5}` */
+const nameRange = /^([\w.-]+)(?:\[(\d{1,3})[:-](\d{1,3})\]|\{(\d{1,3})\.\.(\d{1,3})\})([\w.-]*)$/;
+
+function severalNames(text: string): readonly string[] | undefined {
+  const [before, from = '', to, behind] = (nameRange.exec(text) ?? []).slice(1).filter(part => part !== undefined);
+  const names = Array.from(
+    { length: Number(to) - Number(from) + 1 },
+    (_, index) => `${before}${String(Number(from) + index).padStart(from.length, '0')}${behind}`,
+  );
+  return names.length > 1 && names.every(name => isName(name) && isHostName(name)) ? names : undefined;
+}
+
 /**
- * Recognises several addresses in one text: a range or a list.
+ * Recognises several machines in one text: a range or a list.
  * @returns all of them, or undefined for any other text
  */
 export function severalAddresses(text: string): readonly string[] | undefined {
@@ -27,7 +39,7 @@ export function severalAddresses(text: string): readonly string[] | undefined {
   const [, same = '', last = ''] = ends.exec(text) ?? [];
   const listed = last.split(/\D+/).map(end => `${same}${end}`);
   const all = same === '' ? text.split(/[\s,;]+/).filter(one => one !== '') : listed;
-  return all.length > 1 && all.every(one => isIpv4(one) || shortIpv6(one) === one) ? all : undefined;
+  return all.length > 1 && all.every(one => isIpv4(one) || shortIpv6(one) === one) ? all : severalNames(text);
 }
 
 /** Returns `192.168.1.10` for `192.168.001.010`. */

@@ -35,6 +35,7 @@ const UNUSABLE: readonly (readonly [start: RegExp, why: string])[] = [
 ];
 
 const REACHED = 'Write the address under which the other machines reach this one.';
+const OF_EACH = 'Write the address of each machine in an entry of its own.';
 const WITHOUT_PORT = 'Write the address alone; the SSH port goes into `ssh: { port: … }`.';
 
 /** Whether this is how one machine can call another: by its IPv4 address, the short form of its IPv6 address, or its name. */
@@ -71,7 +72,7 @@ export function refuseAddress({ value, at }: Placed<string>): Finding[] {
     const entries = several.slice(0, 3).map(one => `\`- ${one}\``);
     return finding(
       'E_ADDRESS',
-      `\`${value.slice(0, 60)}\` is ${several.length} addresses, but each machine needs its own entry.`,
+      `\`${value.slice(0, 60)}\` is ${several.length} ${isName(several[0] ?? '') ? 'names' : 'addresses'}, but each machine needs its own entry.`,
       `Write ${entries.join(', ')}${several.length > 3 ? ' and so on' : ''}, each on a line: \`npm run format\` does it.`,
     );
   }
@@ -79,12 +80,8 @@ export function refuseAddress({ value, at }: Placed<string>): Finding[] {
   if (meant !== undefined)
     return finding('E_ADDRESS', `\`${value.slice(0, 60)}\` ${meant.slip}.`, `Write ${meant.address}.`);
   if (/^\d+(\.\d+){3}\/\d+$/.test(value))
-    return finding(
-      'E_ADDRESS',
-      `\`${value}\` is a network, not the address of a machine.`,
-      `Write ${value.split('/')[0]}.`,
-    );
-  if (/^\d+(\.\d+){3}:\d+$/.test(value)) return finding('E_ADDRESS', `\`${value}\` contains a port.`, WITHOUT_PORT);
+    return finding('E_ADDRESS', `\`${value}\` is a network, not the address of a machine.`, OF_EACH);
+  if (/^[\w.-]+:\d+$/.test(value)) return finding('E_ADDRESS', `\`${value}\` contains a port.`, WITHOUT_PORT);
   if (/^\[?[\da-f]{0,4}:[\da-f]{0,4}:/i.test(value)) return notOneIpv6(value, at);
   if (/^[\d.]+$/.test(value))
     return finding(
@@ -97,7 +94,7 @@ export function refuseAddress({ value, at }: Placed<string>): Finding[] {
   return finding(
     'E_ADDRESS',
     `\`${value.slice(0, 60)}\` is neither an IP address nor a host name.`,
-    'Write four numbers with dots between them, such as 192.168.1.10.',
+    'Write one address such as 192.168.1.10, or one name such as db-1.internal.',
   );
 }
 
@@ -136,6 +133,8 @@ function notOneIpv6(value: string, at: Span): Finding[] {
     );
   const why = UNUSABLE.find(([start]) => start.test(short))?.[1];
   if (why !== undefined) return refuse('E_ADDRESS_RESERVED', why, REACHED);
+  if (/\/\d+$/.test(value) && !value.includes('%'))
+    return refuse('E_ADDRESS', 'is a network, not the address of a machine', OF_EACH);
   return port === undefined
     ? refuse('E_ADDRESS', 'is more than an address', `Write ${short}.`)
     : refuse('E_ADDRESS', 'contains a port', WITHOUT_PORT);

@@ -2,12 +2,15 @@ import type { Finding } from '../diagnostics/finding.ts';
 import { nearest } from '../diagnostics/nearest.ts';
 import { ofS3 } from '../releases/volume-properties.ts';
 import type { Lines } from '../schema/settings.ts';
+import type { Placed } from '../source/span.ts';
+import { checkBucketAddress } from './bucket-address.ts';
 import { checkSecrets } from './conf-secrets.ts';
 import { inGit, isSurelySecret, variableFor } from './secret-conf.ts';
 import { propertyOf } from './storage-conf.ts';
 
 /** The way to object storage, as `shared_data` and `backup` describe it with StarRocks' names. */
 interface BucketLines {
+  readonly location: Placed<string> | undefined;
   readonly properties: Lines;
   readonly secrets: Lines;
 }
@@ -32,6 +35,7 @@ export const checkBucketLines = (bucket: BucketLines, owner: string): Finding[] 
   ...bucket.properties
     .filter(isSurelySecret)
     .map(({ name, key }) => inGit(name, key, `Write \`secrets: { ${name}: ${variableFor(name)} }\` instead.`)),
+  ...checkBucketAddress(bucket),
   ...misspelt(bucket, owner),
   ...checkSecrets(bucket.secrets, bucket.properties, 'properties'),
 ];
@@ -40,9 +44,13 @@ export const checkBucketLines = (bucket: BucketLines, owner: string): Finding[] 
 const misspelt = (bucket: BucketLines, owner: string): Finding[] =>
   [...bucket.properties, ...bucket.secrets].flatMap(({ name, key }): Finding[] => {
     const meant = ofS3.includes(name) ? undefined : propertyLike(name);
+    const refuse = (hint: string): Finding[] => [
+      { code: 'E_UNKNOWN_KEY', at: key, message: `${owner} has no property \`${name}\`.`, hint },
+    ];
+    if (/^(aws[._]s3[._])?(bucket(_name)?|path)$/.test(name))
+      return refuse('The bucket and its folder belong into `location`: `s3://BUCKET/FOLDER`.');
     if (meant === undefined) return [];
-    const hint = hasLine(bucket, meant) ? `Delete the line: \`${meant}\` is there too.` : `Write \`${meant}\`.`;
-    return [{ code: 'E_UNKNOWN_KEY', at: key, message: `${owner} has no property \`${name}\`.`, hint }];
+    return refuse(hasLine(bucket, meant) ? `Delete the line: \`${meant}\` is there too.` : `Write \`${meant}\`.`);
   });
 
 /** Finds the property that is meant by `aws_s3_region` (its name in fe.conf), `aws.s3.use_ssl` or `aws.s3.regoin`. */

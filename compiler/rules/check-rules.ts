@@ -10,6 +10,7 @@ import { checkConfPorts } from './conf-ports.ts';
 import { checkConfSecrets } from './conf-secrets.ts';
 import { checkConfValues } from './conf-values.ts';
 import { checkContainerFiles } from './container-files.ts';
+import { checkContainerLimits } from './container-limits.ts';
 import type { Draft } from './draft.ts';
 import { checkEnvironment } from './environment.ts';
 import { checkExtraHosts } from './extra-hosts.ts';
@@ -49,6 +50,7 @@ const rules: readonly ((draft: Draft) => Finding[])[] = [
   checkPassword,
   checkServices,
   checkMemory,
+  checkContainerLimits,
   checkFolders,
   checkConf,
   checkJavaOptions,

@@ -5,6 +5,7 @@ import { type ConfFile, confNames, sessionVariables } from '../releases/conf-nam
 import type { Lines } from '../schema/settings.ts';
 import { isCompiled, refuseKey } from './conf.ts';
 import type { Draft } from './draft.ts';
+import { isStorageKey } from './storage-conf.ts';
 
 /** Warns of lines that belong elsewhere or are misspelt: StarRocks ignores every key that it does not know. */
 export const checkConfNames = ({ hosts }: Draft): Finding[] => [
@@ -27,6 +28,8 @@ const checkLines = (lines: Lines, file: ConfFile): Finding[] =>
 function placeOf(name: string, file: ConfFile): string | undefined {
   if (sessionVariables.has(name))
     return `It is a variable of SQL: delete the line, and run \`SET GLOBAL ${name} = …\`.`;
+  if (file === 'be_conf' && isStorageKey(name))
+    return 'Object storage is described once, under `shared_data`: move it there.';
   const other = file === 'fe_conf' ? 'be_conf' : 'fe_conf';
   if (confNames[other].has(name)) return `Write it under \`${other}\`.`;
   const near = nearest(name, [...confNames[file]], name.length < 15 ? 1 : 2);

@@ -1,7 +1,7 @@
 import type { Finding, Reason } from '../diagnostics/finding.ts';
 import { milliseconds } from '../forms/amounts.ts';
 import { readKind } from '../forms/kinds.ts';
-import { type ConfKind, confKind, largestOfFe } from '../releases/conf-names.ts';
+import { type ConfKind, confKind, largestOf } from '../releases/conf-names.ts';
 import type { ConfReader } from '../schema/keys.ts';
 import { type Lines, valueText } from '../schema/settings.ts';
 import { isCompiled, LONGEST_VALUE } from './conf.ts';
@@ -41,15 +41,16 @@ export function readConfValue(name: string, text: string, reader: ConfReader): C
   const [, whole] = times.some(([end]) => end.test(name)) ? (/^0*(\d+)(?:\.0{1,2})?$/.exec(text) ?? []) : [];
   if (whole !== undefined && whole !== text) return { clean: whole };
   const clean = forms[kind].form.test(text) ? text : numberIn(text, kind, name);
-  if (clean !== undefined && reader === 'fe_conf' && kind === 'whole' && !checked.test(name)) {
-    const largest = largestOfFe(name);
-    const message = `\`${name}\` is at most ${largest}, and an FE does not start with \`${text}\`.`;
-    if (!forms.whole.form.test(clean) || BigInt(clean) > largest)
-      return { wrong: { message, hint: `Write ${largest} or less.` } };
+  const node = reader === 'be_conf' ? 'a BE' : 'an FE';
+  if (clean !== undefined && reader !== 'volume' && kind === 'whole' && !checked.test(name)) {
+    const largest = largestOf(reader, name);
+    const [limit, bound, side] = clean.startsWith('-') ? [-largest - 1n, 'least', 'more'] : [largest, 'most', 'less'];
+    const message = `\`${name}\` is at ${bound} ${limit}, and ${node} does not start with \`${text}\`.`;
+    if (!forms.whole.form.test(clean) || BigInt(clean) > largest || BigInt(clean) < -largest - 1n)
+      return { wrong: { message, hint: `Write ${limit} or ${side}.` } };
   }
   if (clean !== undefined) return clean === text ? {} : { clean };
   if (checked.test(name) && Number.isNaN(Number(text))) return {};
-  const node = reader === 'be_conf' ? 'a BE' : 'an FE';
   const effect = kind === 'memory' ? 'does not read' : 'does not start with';
   const message = `\`${name}\` is ${forms[kind].what}, and ${node} ${effect} \`${text}\`.`;
   return { wrong: { message, hint: hintFor(text, kind) } };
@@ -78,7 +79,7 @@ function readTruth(name: string, text: string, reader: ConfReader, isKnown: bool
 
 const forms = {
   whole: { form: /^-?\d+$/, what: 'a whole number' },
-  number: { form: /^-?[\d.]+(e-?\d+)?$/i, what: 'a number' },
+  number: { form: /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i, what: 'a number' },
   // As parse_util.cpp reads it; -1 is no limit.
   memory: { form: /^(-1|\d+ *[B%]?|\d*\.?\d+ *[KMGT])$/i, what: 'an amount of memory or a percentage' },
 };
@@ -103,9 +104,11 @@ const sizes: readonly (readonly [end: RegExp, bytes: number])[] = [
 function numberIn(text: string, kind: keyof typeof forms, name: string): string | undefined {
   const isRead = (clean: string): boolean => forms[kind].form.test(clean);
   if (kind === 'memory') {
-    const short = text.replace(/\s*i?b$/i, '').replaceAll(' ', '');
-    return isRead(short) ? short : readKind('share', text, isRead);
+    const [, amount, unit] = /^(\d*\.?\d+) *([KMGT])i?b$/i.exec(text) ?? [];
+    return amount === undefined ? readKind('share', text, isRead) : `${amount}${unit}`;
   }
+  // Where a fraction may stand, `1,500` is one in half of the world.
+  if (kind === 'number' && /^\d+,\d+$/.test(text)) return undefined;
   const whole = readKind('whole', text, isRead);
   if (whole !== undefined) return whole;
   const [, bytesOfUnit = Number.NaN] = sizes.find(([end]) => end.test(name)) ?? [];
@@ -114,13 +117,16 @@ function numberIn(text: string, kind: keyof typeof forms, name: string): string 
   const [, unit = 0] = times.find(([end]) => end.test(name)) ?? [];
   const count = unit === 0 ? Number.NaN : (milliseconds(text) ?? Number.NaN) / unit;
   if (Number.isInteger(count)) return String(count);
-  const share = Number(text.replace(/\s*%$/, ''));
-  if (!/_percent(age)?$/.test(name) || !(share > 0)) return undefined;
-  const percent = text.includes('%') ? share : share < 1 ? Math.round(share * 100) : Number.NaN;
-  return isRead(String(percent)) ? String(percent) : undefined;
+  if (!/_percent(age)?$/.test(name)) return undefined;
+  const [, percent] = /^(\d+(?:\.\d+)?) *%$/.exec(readKind('share', text) ?? text) ?? [];
+  return percent !== undefined && Number(percent) > 0 && isRead(percent) ? percent : undefined;
 }
 
-const bytesIn = (text: string): number | undefined => parseSize(readKind('size', text) ?? '');
+/** An amount such as `1.1G` has no whole number of bytes, and counts in whole MiB. */
+function bytesIn(text: string): number | undefined {
+  const exact = readKind('bytes', text);
+  return exact === undefined ? parseSize(readKind('size', text) ?? '') : Number(exact);
+}
 
 function hintFor(text: string, kind: keyof typeof forms): string {
   if (kind === 'memory') return 'For example `50G`.';

@@ -1,9 +1,10 @@
 import type { Finding, Reason } from '../diagnostics/finding.ts';
 import { nearest } from '../diagnostics/nearest.ts';
+import { readKind } from '../forms/kinds.ts';
 import { bePortNames, fePortNames } from '../ports/names.ts';
-import type { ConfFile } from '../releases/conf-names.ts';
+import { type ConfFile, onlyTrueOrFalse } from '../releases/conf-names.ts';
 import { isAtLeast } from '../releases/order.ts';
-import { type Lines, linesText } from '../schema/settings.ts';
+import { type Line, type Lines, linesText, valueText } from '../schema/settings.ts';
 import type { Node } from '../source/node.ts';
 import type { Span } from '../source/span.ts';
 import type { Draft, DraftHost } from './draft.ts';
@@ -151,7 +152,13 @@ interface Context {
 
 /** Returns the lines of a user for the conf file, without those that the compiler writes anyway. */
 export const ownConfText = (conf: Lines): Record<string, string> =>
-  linesText(conf.filter(({ name, value }) => !isOwnPlace(name, value)));
+  linesText(conf.filter(({ name, value }) => !isOwnPlace(name, value)).map(withPlainFalse));
+
+/** Only the conf file gets the other word. The wish stays the same, so no node restarts for it. */
+const withPlainFalse = (line: Line): Line =>
+  onlyTrueOrFalse.has(line.name) && readKind('truth', valueText(line.value)) === 'false'
+    ? { ...line, value: { kind: 'scalar', at: line.value.at, value: false, source: 'false' } }
+    : line;
 
 function checkLines(lines: Lines, context: Context): Finding[] {
   const { file, release } = context;
@@ -191,6 +198,8 @@ function hintByValue(name: string, written: string, { file, release, host, isSha
   const kind = kindOf(file);
   if (name === 'run_mode' && file === 'fe_conf' && !isShared && asksForSharedData(host.fe_conf))
     return `${writeSharedData(host)} That replaces this line, and those about the storage.`;
+  if (name === 'storage_root_path' && (isShared || asksForSharedData(host.fe_conf)))
+    return 'Compute nodes keep only a cache: write its folders as `cn.cache`.';
   if (name === 'LOG_DIR' && /^\/[\w./-]+$/.test(written))
     return `Write the folder on the machine as \`folders.${kind}_log\`.`;
   return isJavaLine(name) && written !== '' ? insteadOfJavaLine(written, kind, release) : undefined;

@@ -1,4 +1,5 @@
 import type { Finding, Reason } from '../diagnostics/finding.ts';
+import { nearest } from '../diagnostics/nearest.ts';
 import { homeOf } from '../emit/service-folders.ts';
 import type { ContainerFile } from '../model/cluster.ts';
 import type { Lines } from '../schema/settings.ts';
@@ -38,13 +39,43 @@ export const takesFile = (kind: Kind, target: string, source: string): boolean =
 /** Refuses names and values that cannot become a file of the container, and warns of secrets. */
 export const checkEntries = (entries: Lines, kind: Kind): Finding[] =>
   entries.flatMap(({ name, key, value }): Finding[] => {
-    const refused = reasonAgainst(name, kind);
+    const refused = reasonAgainst(name, kind) ?? almostNamed(name, kind, entries);
     if (refused !== undefined) return [{ code: 'E_FILE_PLACE', at: key, ...refused }];
     const written = text(value);
     const wrong = written === undefined ? undefined : wrongContent(written.value, name);
     if (wrong !== undefined) return [{ code: 'E_FILE_CONTENT', at: value.at, ...wrong }];
     return written !== undefined && kind !== 'alertmanager' && hasSecret(written.value) ? [inGit(name, key)] : [];
   });
+
+/** The files that each program looks for by itself in the folder of its configuration. */
+const OF_HADOOP = ['core-site.xml', 'hdfs-site.xml', 'hive-site.xml', 'yarn-site.xml'];
+const LOOKED_FOR: Readonly<Record<Kind, readonly string[]>> = {
+  fe: OF_HADOOP,
+  be: OF_HADOOP,
+  alertmanager: ['alertmanager.yml'],
+};
+
+/** Without what people vary in the name of a file. */
+const stem = (name: string): string =>
+  name
+    .toLowerCase()
+    .replace(/\.yaml$/, '.yml')
+    .replaceAll(/[_-]/g, '');
+
+/** Refuses a name that no program reads, and that almost is one that counts. Beside that one, it may be meant. */
+function almostNamed(name: string, kind: Kind, entries: Lines): Reason | undefined {
+  const [, below] = /^(?:(?:opt\/starrocks\/)?[fb]e\/)?conf\/(.+)$/.exec(name) ?? [];
+  if (below !== undefined)
+    return {
+      message: `Names count from the folder of ${kind}.conf, so this file would be ${targetOf(name, kind)}.`,
+      hint: `Write \`${below}\`.`,
+    };
+  const known = LOOKED_FOR[kind];
+  const like = nearest(stem(name), known.map(stem), 1);
+  const meant = known.find(one => stem(one) === like);
+  if (meant === undefined || entries.some(entry => entry.name === meant)) return undefined;
+  return { message: `Only \`${meant}\` is read, and not \`${name}\`.`, hint: `Write \`${meant}\`.` };
+}
 
 /** Places that the container has already, and that nothing may cover. */
 const taken =

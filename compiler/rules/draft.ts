@@ -3,6 +3,7 @@ import { BE, CLUSTER, definitions, FE_PORTS, type HOST, keys, OWN } from '../sch
 import { first, type Lines, linesOf, merged, type Nodes, type Read, read } from '../schema/settings.ts';
 import { child, items, type Node, text, truth } from '../source/node.ts';
 import { FILE_START, type Placed, type Span } from '../source/span.ts';
+import { asksForSharedData } from './storage-conf.ts';
 
 /**
  * cluster.yaml as the rules read it: with the defaults merged into each host, and with the place of every value. A
@@ -15,6 +16,8 @@ export interface Draft extends Read<typeof CLUSTER> {
   readonly default_replication_num: Placed<number>;
   /** undefined if BEs hold the data. */
   readonly shared_data: Read<typeof keys.shared_data> | undefined;
+  /** Also with `run_mode: shared_data`. Such a file does not compile, but its other hints must fit object storage. */
+  readonly isShared: boolean;
   /** undefined if `npm run backup` has nowhere to write. */
   readonly backup: Read<typeof keys.backup> | undefined;
   /** undefined if the deploy runs no Prometheus. */
@@ -74,6 +77,12 @@ export function draftOf(root: Node): Draft {
   const monitoring = child(root, 'monitoring');
   const clients = child(root, 'clients');
   const defaults = child(root, 'defaults');
+  const isShared =
+    shared !== undefined ||
+    [defaults, ...items(child(root, 'hosts'))].some(node => {
+      const conf = child(node, 'fe_conf');
+      return conf !== undefined && asksForSharedData(linesOf([conf]));
+    });
   const hostsKey = (root.kind === 'map' ? root.entries.get('hosts')?.key : undefined) ?? FILE_START;
   return {
     ...values,
@@ -81,16 +90,17 @@ export function draftOf(root: Node): Draft {
     password: child(child(root, 'starrocks'), 'password'),
     // An object store keeps the copies itself.
     default_replication_num: values.default_replication_num ?? {
-      value: shared === undefined ? keys.default_replication_num.default : 1,
+      value: isShared ? 1 : keys.default_replication_num.default,
       at: hostsKey,
     },
     shared_data: shared && read(keys.shared_data, [shared]),
+    isShared,
     backup: backup && read(keys.backup, [backup]),
     monitoring: monitoring && read(keys.monitoring, [monitoring]),
     clients: clients && read(keys.clients, [clients]),
     fe_ports: read(FE_PORTS, [child(defaults, 'ports')]),
     hostsKey,
-    hosts: items(child(root, 'hosts')).map(entry => hostOf(entry, defaults, shared !== undefined)),
+    hosts: items(child(root, 'hosts')).map(entry => hostOf(entry, defaults, isShared)),
   };
 }
 

@@ -1,9 +1,11 @@
+import { splitPort } from '../contract/address.ts';
 import type { RegistryLogin } from '../contract/cluster-json.ts';
 import type { Finding } from '../diagnostics/finding.ts';
 import { toolKinds } from '../monitoring/tool-kinds.ts';
 import { RECOMMENDED, UNUSABLE } from '../releases/release-table.ts';
 import { type ClusterValues, keys } from '../schema/cluster-yaml.ts';
 import type { Placed } from '../source/span.ts';
+import { isAddress } from './addresses.ts';
 import type { Draft } from './draft.ts';
 
 /** Digits behind a colon are the port of a registry only if a `/` follows: `k:2` has the tag 2. */
@@ -17,6 +19,22 @@ export function registryLogin(
 ): RegistryLogin | null {
   if (user === null || password === null) return null;
   return { registry: registry?.split('/')[0] ?? 'docker.io', user, password_env: password };
+}
+
+/** Docker takes the first part of a name for a registry if it is `localhost`, or has a dot, a port or a capital. */
+function checkRegistry(registry: Placed<string> | undefined): Finding[] {
+  if (registry === undefined || !new RegExp(keys.images.properties.registry.pattern).test(registry.value)) return [];
+  const refuse = (message: string, hint: string): Finding[] => [{ code: 'E_IMAGE', at: registry.at, message, hint }];
+  const [server = ''] = registry.value.split('/');
+  if (!/[.:A-Z]|^localhost$/.test(server))
+    return refuse(
+      `Without a dot or a port, Docker takes \`${server}\` for a name on Docker Hub, and not for a registry.`,
+      `Write its whole name, or add its port: \`${server}:443\`.`,
+    );
+  const { host, port = '443' } = splitPort(server);
+  if (Number(port) < 1 || Number(port) > 65_535) return refuse(`${port} is no port.`, 'Write one from 1 to 65535.');
+  if (isAddress(host) || host === 'localhost') return [];
+  return refuse(`\`${host}\` is neither an IP address nor a host name.`, 'For example `mirror.internal:5000`.');
 }
 
 /** The machine that sends the images pulls them with its own login. */
@@ -43,6 +61,7 @@ export function checkImages({ images, starrocks: { version } }: Draft): Finding[
     ...tools.flatMap(({ image, release }) => checkReference(image, release)),
     ...(images.over_ssh?.value ? all.flatMap(checkNameAlone) : []),
     ...checkLogin(images),
+    ...checkRegistry(images.registry),
   ];
 }
 

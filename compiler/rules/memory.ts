@@ -34,11 +34,37 @@ export function planMemory(host: DraftHost): MemoryPlan {
 export function checkMemory({ hosts }: Draft): Finding[] {
   return hosts.flatMap(host => {
     const total = sizeOf(host.resources.memory);
+    const tiny = checkLeast(host);
+    if (tiny.length > 0) return tiny;
     return [
       ...(total === undefined ? [...checkWithoutTotal(host), ...checkShares(host)] : checkWithTotal(host, total)),
       ...checkFirstHeap(host),
     ];
   });
+}
+
+/** No node works with less, so such an amount has the wrong unit. */
+const LEAST = { machine: gibibyte, node: 128 * mebibyte };
+
+function checkLeast({ fe, be, resources }: DraftHost): Finding[] {
+  const check = (key: string, written: Placed<string> | undefined, least: number): Finding[] => {
+    const size = sizeOf(written);
+    if (size === undefined || size.value >= least) return [];
+    const message = `\`${key}\` is ${amount(size.value)}, and no node works with less than ${amount(least)}.`;
+    return [
+      {
+        code: 'E_MEMORY',
+        at: size.at,
+        message,
+        hint: 'Check its unit: `G` is GiB, `M` is MiB, and a number alone is bytes.',
+      },
+    ];
+  };
+  return [
+    ...(fe === null && be.length === 0 ? [] : check('resources.memory', resources.memory, LEAST.machine)),
+    ...(fe === null ? [] : check('resources.fe_heap', resources.fe_heap, LEAST.node)),
+    ...be.flatMap(({ mem_limit }) => check('mem_limit', mem_limit, LEAST.node)),
+  ];
 }
 
 /** Refuses a share of all memory for a BE that gets only that of some NUMA nodes: Linux would kill it. */

@@ -1,4 +1,4 @@
-import { isIpv6, isName } from '../contract/address.ts';
+import { isIpv6, isName, splitPort } from '../contract/address.ts';
 import type { Finding } from '../diagnostics/finding.ts';
 import type { ClientProxy } from '../model/cluster.ts';
 import { keys } from '../schema/cluster-yaml.ts';
@@ -37,6 +37,9 @@ export const checkProxy = (draft: Draft): Finding[] => [
   ...checkMovingAddress(draft),
 ];
 
+/** Each keepalived has all others in its settings, and tells each of them that it lives. */
+const MOST_HOSTS = 100;
+
 function checkMovingAddress({ clients, hosts }: Draft): Finding[] {
   if (clients?.address === undefined) return [];
   const { value, at } = clients.address;
@@ -47,6 +50,12 @@ function checkMovingAddress({ clients, hosts }: Draft): Finding[] {
   const refuse = (why: string, hint: string): Finding[] => [
     { code: 'E_CLIENTS_ADDRESS', at, message: `\`clients.address\` is ${value}, ${why}.`, hint },
   ];
+  const { host, port } = splitPort(value);
+  if (port !== undefined)
+    return refuse(
+      'but the port is `clients.port`',
+      `Write ${host} here, and \`port: ${port}\` beside it if no node has that port.`,
+    );
   if (isName(value) && isAddress(value)) return refuse('but keepalived moves no names', free);
   if (/:.*:/.test(value) !== hasIpv6) return refuse(`which is no ${version} address`, free);
   const malformed = refuseAddress(clients.address);
@@ -55,6 +64,11 @@ function checkMovingAddress({ clients, hosts }: Draft): Finding[] {
   // keepalived would take it away from that machine, and its nodes with it.
   const owned = hosts.flatMap(({ address, ssh }) => [address, ssh.ssh_host, ssh.bastion.host]);
   if (owned.some(one => one?.value === value)) return refuse('which belongs to a machine', free);
+  if (clients.hosts.length > MOST_HOSTS)
+    return refuse(
+      `but it can move between at most ${MOST_HOSTS} machines, and \`clients.hosts\` has ${clients.hosts.length}`,
+      'Keep two or three there: only the machine with the address serves clients.',
+    );
   if (clients.hosts.includes(undefined) || new Set(clients.hosts.map(host => host?.value)).size > 1) return [];
   return refuse('but it has no second machine to move to', 'Add one to `clients.hosts`, or delete `address`.');
 }

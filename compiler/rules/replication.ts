@@ -7,8 +7,8 @@ import { type Draft, storingBes } from './draft.ts';
  * Refuses fewer BEs than replicas, because every CREATE TABLE would fail. The compiler never derives the number, so the
  * hint names it.
  */
-export function checkReplication({ hosts, hostsKey, default_replication_num, shared_data }: Draft): Finding[] {
-  if (shared_data !== undefined) return [];
+export function checkReplication({ hosts, hostsKey, default_replication_num, isShared }: Draft): Finding[] {
+  if (isShared) return [];
   const { value, at } = default_replication_num;
   const backends = hosts.reduce((sum, host) => sum + storingBes(host).length, 0);
   const machines = hosts.filter(host => storingBes(host).length > 0).length;

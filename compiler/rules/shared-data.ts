@@ -4,6 +4,7 @@ import { readKind } from '../forms/kinds.ts';
 import { scalarOf, yamlText } from '../forms/yaml-text.ts';
 import { bePortNames } from '../ports/names.ts';
 import { isAtLeast } from '../releases/order.ts';
+import { OF_S3_UNTIL, ofS3 } from '../releases/volume-properties.ts';
 import { linesText, valueText } from '../schema/settings.ts';
 import { child, items, type Node, text } from '../source/node.ts';
 import type { Placed } from '../source/span.ts';
@@ -48,6 +49,7 @@ export function checkSharedData(draft: Draft): Finding[] {
     ...checkLocation(shared, draft.starrocks.version),
     ...checkEnabled(shared),
     ...checkBucketLines(shared, 'A storage volume'),
+    ...unknownProperties(shared, draft.starrocks.version),
     ...inConf(draft, shared),
     ...backends(draft),
     ...unwantedComputeNodes(draft),
@@ -87,6 +89,19 @@ function checkBucket(location: Placed<string>, shared: Described): Finding[] {
     'Nothing says how the cluster logs in to the bucket.',
     'Name the variables with its keys: `secrets: { aws.s3.access_key: S3_ACCESS_KEY, aws.s3.secret_key: S3_SECRET_KEY }`.',
   );
+}
+
+/** A later release may know more of them. Where `checkBucketLines` has found the one that is meant, its hint counts. */
+function unknownProperties({ properties, secrets }: Described, version: Placed<string> | undefined): Finding[] {
+  if (version === undefined || isAtLeast(version.value, OF_S3_UNTIL)) return [];
+  return [...properties, ...secrets]
+    .filter(({ name }) => name.startsWith('aws.s3.') && !ofS3.includes(name))
+    .map(({ name, key }) => ({
+      code: 'E_UNKNOWN_KEY',
+      at: key,
+      message: `A storage volume has no property \`${name}\`.`,
+      hint: 'Delete the line: an FE refuses a volume with it.',
+    }));
 }
 
 /** A volume that is switched off would leave the cluster without storage. */

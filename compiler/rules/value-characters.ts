@@ -11,12 +11,19 @@ const dangerous = /[\p{Cc}$`"'\\]/u;
 const inConf = /[\p{Cc}`"'\\]|\$(?!\{STARROCKS_HOME\})/u;
 
 /**
+ * Robot accounts of Harbor are named `robot$hub+deploy`, and NVIDIA's user is `$oauthtoken`. The name reaches Docker only
+ * encoded. `$USER` and `${USER}` are meant as variables, which nobody fills in.
+ */
+const inLogin = /[\p{Cc}`"'\\]|^\$(?![a-z])|\$[{(]/u;
+
+/**
  * Keys below which a text may hold more characters. Almost every one may stand where only the containers read the text,
  * and the compiler escapes it for Compose.
  */
 const free: ReadonlyMap<string, RegExp> = new Map([
   ['fe_conf', inConf],
   ['be_conf', inConf],
+  ['login', inLogin],
   ['fe_env', /\p{Cc}/u],
   ['be_env', /\p{Cc}/u],
   ...FILE_KEYS.map(key => [key, /(?![\n\t])\p{Cc}/u] as const),
@@ -38,7 +45,7 @@ export function checkCharacters({ root }: Draft): Finding[] {
   const findings: Finding[] = [];
   visit(root, dangerous, (value, at, refused) => {
     const match = refused.exec(value);
-    if (match !== null) findings.push(refuse(match[0], at));
+    if (match !== null) findings.push(refuse(match[0].charAt(0), at));
   });
   return findings;
 }

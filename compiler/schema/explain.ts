@@ -103,16 +103,20 @@ function unknownKey(place: Place, key: string): Finding {
   const at: Span = (place.node.kind === 'map' ? place.node.entries.get(key)?.key : undefined) ?? place.node.at;
   const message = `${capital(place.name)} has no key \`${key}\`.`;
   if (isPortOfAllFes(place.path, key)) return portOfAllFes(key, at);
+  if (place.path === 'images' && COMPUTE_NODES.includes(key))
+    return { code: 'E_UNKNOWN_KEY', at, message, hint: 'Delete it: compute nodes run the image of BEs, `images.be`.' };
   const allowed = Object.keys(place.schema.properties ?? {}).map(name => `\`${name}\``);
   return { code: 'E_UNKNOWN_KEY', at, message, hint: HINTS.get(key) ?? `Allowed: ${allowed.join(', ')}.` };
 }
 
 const hintFor = (keys: readonly string[], hint: string) => keys.map(key => [key, hint] as const);
 
+const COMPUTE_NODES = ['cn', 'cns', 'compute_node', 'compute_nodes'];
+
 /** Keys that people know from elsewhere, each with what to do instead. */
 const HINTS: ReadonlyMap<string, string> = new Map([
   ...hintFor(['<<'], 'Merge keys are YAML 1.1: write settings of all hosts under `defaults`.'),
-  ...hintFor(['cn', 'cns', 'compute_node', 'compute_nodes'], 'For a compute node, write `cn: true` at its host.'),
+  ...hintFor(COMPUTE_NODES, 'For a compute node, write `cn: true` at its host.'),
   ...hintFor(
     ['broker', 'brokers', 'apache_hdfs_broker'],
     'Delete it: since 2.5, StarRocks reads and writes HDFS and object storage without brokers.',
@@ -194,7 +198,9 @@ function kindOf(node: Node): string {
 function hintForType(types: readonly string[], place: Place): string {
   const { node, schema } = place;
   const meant = rightForm(node, schema);
-  if (meant !== undefined) return `Write \`${meant}\`.`;
+  // `fe: [observer]`: without the key, the hint would look like what stands there.
+  const key = node.kind === 'list' && schema.enum !== undefined ? `${place.path.split('.').at(-1)}: ` : '';
+  if (meant !== undefined) return `Write \`${key}${meant}\`.`;
   if (node.kind === 'scalar' && types.includes('object') && isNothing(node.source)) return 'Delete it.';
   // If the user wrote a number instead of text, show the form of that text: "write text" would not help.
   const form = node.kind === 'scalar' && !types.includes('object') ? schema.patternErrorMessage : undefined;
@@ -227,4 +233,5 @@ function shown(node: Node): string {
   return value.length > 60 ? `${value.slice(0, 57)}…` : value;
 }
 
-const uncapital = (text: string): string => text.charAt(0).toLowerCase() + text.slice(1);
+/** `CPUs` and `NUMA` keep their capitals. */
+const uncapital = (text: string): string => text.replace(/^[A-Z](?![A-Z])/, letter => letter.toLowerCase());

@@ -31,12 +31,22 @@ export function rightForm(node: Node, reference: SchemaNode): string | undefined
   const schema = resolve(reference);
   if (node.kind === 'map') return typesOf(schema).includes('array') ? listOf(node) : undefined;
   if (node.kind === 'scalar' && schema === definitions.fe) return roleFrom(node.source);
+  if (node.kind === 'scalar' && /^\d+( +\d+)+$/.test(node.source)) return withSigns(node.source.split(/ +/), schema);
   const parts = node.kind === 'list' ? node.items : [node];
   const texts = parts.flatMap(part => (part.kind === 'scalar' && part.source !== '' ? [part.source] : []));
   // A hint is one line.
   if (texts.length === 0 || texts.length < parts.length || texts.join().length > 150) return undefined;
   if (schema.type === 'object' && schema.properties === undefined) return mappingOf(texts);
-  return node.kind === 'list' ? joined(texts, schema) : undefined;
+  if (node.kind !== 'list') return undefined;
+  const [only = '', ...others] = texts;
+  return others.length === 0 && schema.enum?.includes(only) ? only : joined(texts, schema);
+}
+
+/** Returns the text for numbers with blanks between them. Two CPUs may also be the ends of a range. */
+function withSigns(numbers: readonly string[], { 'x-kind': kind }: SchemaNode): string | undefined {
+  if (kind === 'owner') return numbers.length === 2 ? JSON.stringify(numbers.join(':')) : undefined;
+  const isClear = numbers.length > 2 || Number(numbers[1]) - Number(numbers[0]) === 1;
+  return kind === 'cpuset' && isClear ? JSON.stringify(numbers.join(',')) : undefined;
 }
 
 /** Returns the mapping for entries `NAME=value`, as Compose lists them. */
@@ -50,7 +60,7 @@ function mappingOf(texts: readonly string[]): string | undefined {
 
 /** Returns the text for a list, where a key takes several values in one text. */
 function joined(texts: readonly string[], { 'x-kind': kind }: SchemaNode): string | undefined {
-  if (kind !== 'options' && kind !== 'compact') return undefined;
+  if (kind !== 'options' && kind !== 'cpuset' && kind !== 'servers') return undefined;
   const text = texts.join(kind === 'options' ? ' ' : ',');
   return secretProperties(text).length === 0 ? JSON.stringify(text) : undefined;
 }

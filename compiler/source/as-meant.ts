@@ -1,6 +1,7 @@
+import { quotesBetweenBraces } from './between-braces.ts';
 import { nameCharacter, withoutWidth } from './character-name.ts';
 import { type Edit, editAt, edited, overlaid } from './edit.ts';
-import { type ForeignCharacter, fileTexts, foreignCharacters } from './file-characters.ts';
+import { type ForeignCharacter, fileTexts, foreignCharacters, variableTexts } from './file-characters.ts';
 import { pastedConf } from './pasted-conf.ts';
 import type { Span } from './span.ts';
 
@@ -15,8 +16,8 @@ export interface Meant {
 
 /**
  * Reads characters that only look like those of YAML as what they look like: blanks and quotes from a web page, colons of
- * an input method, dashes of a word processor, and `=` in a pasted conf file.
- * A character without a clear meaning stays, also in comments and in texts of files.
+ * an input method, dashes of a word processor, `=` in a pasted conf file, and commas within a value between braces.
+ * A character without a clear meaning stays, also in comments, in texts of files and in variables of containers.
  */
 export function asMeant(written: string): Meant {
   // Editors write these between two files that they join, and hide them everywhere.
@@ -34,15 +35,25 @@ export function asMeant(written: string): Meant {
   const pasted = pastedConf(meant.text).map(one => editAt(one, meant.placed));
   // These edits replace some characters anyway, such as a no-break space beside `=`.
   if (pasted.length > 0) meant = withCharacters(written, overlaid(meant.characters, pasted));
-  return meant.characters.length === 0 ? meant : withTextsOfFiles(written, meant);
+  const quotes = quotesBetweenBraces(meant.text).map(one => editAt(one, meant.placed));
+  if (quotes.length > 0) meant = withCharacters(written, overlaid(meant.characters, quotes));
+  return meant.characters.length === 0 ? meant : withTextsOfUsers(written, meant);
 }
 
-/** Leaves the texts of files as they are, but for their indentation: where they begin shows only in the text that was meant. */
-function withTextsOfFiles(written: string, { text, characters, placed }: Meant): Meant {
+/**
+ * Leaves the texts of files as they are, but for their indentation, and replaces no character in a variable. Where they begin
+ * shows only in the text that was meant.
+ */
+function withTextsOfUsers(written: string, { text, characters, placed }: Meant): Meant {
   const files = fileTexts(text).map(placed);
   const isInFile = ({ from }: Edit): boolean => files.some(({ start, end }) => start <= from && from < end);
   const isIndent = ({ from, to }: Edit): boolean => lineBefore(written, { start: from, end: to }).trim() === '';
-  const wanted = characters.filter(one => !isInFile(one) || (isIndent(one) && one.text.trim() === ''));
+  const variables = variableTexts(text).map(placed);
+  const changesVariable = ({ from, to, text: put }: Edit): boolean =>
+    to > from && put !== '' && variables.some(({ start, end }) => start <= from && to <= end);
+  const wanted = characters.filter(one =>
+    isInFile(one) ? isIndent(one) && one.text.trim() === '' : !changesVariable(one),
+  );
   return wanted.length === characters.length ? { text, characters, placed } : withCharacters(written, wanted);
 }
 

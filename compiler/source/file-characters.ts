@@ -23,8 +23,11 @@ export function checkCharacters(text: string): Finding[] {
   const found = anywhere.length > 0 ? anywhere : untilError(text, foreignCharacters(text));
   // Name all characters of a kind like the first one, because equal messages are merged later.
   const kinds = new Map<string, CharacterName>();
+  const variables = anywhere.length > 0 || found.length === 0 ? [] : variableTexts(text);
   return found.map(({ character, at }) => {
     const name = nameCharacter(character);
+    if (name.meant !== '' && variables.some(({ start, end }) => start <= at.start && at.start < end))
+      return inVariable(character, name, at);
     const kind = /^\w/.test(name.meant) ? 'letters' : name.meant || name.name;
     const first = kinds.get(kind) ?? name;
     kinds.set(kind, first);
@@ -72,14 +75,22 @@ function outsideOfFiles(text: string, found: readonly ForeignCharacter[]): Forei
 }
 
 /** Returns the places of all texts of files, in the order of the file. */
-export function fileTexts(text: string): Span[] {
+export const fileTexts = (text: string): Span[] => valuesBelow(FILE_KEYS, text);
+
+/** Returns the places of the values of all variables of containers, without their quotes. */
+export const variableTexts = (text: string): Span[] =>
+  valuesBelow(['fe_env', 'be_env'], text).map(({ start, end }) =>
+    /["']/.test(text.charAt(start)) ? { start: start + 1, end: end - 1 } : { start, end },
+  );
+
+function valuesBelow(keys: readonly string[], text: string): Span[] {
   const found: Span[] = [];
-  if (!FILE_KEYS.some(key => text.includes(key))) return found;
+  if (!keys.some(key => text.includes(key))) return found;
   visit(parseDocument(text, { uniqueKeys: false, resolveKnownTags: false }), {
     Pair(_, { key, value }) {
-      if (!isScalar(key) || !FILE_KEYS.includes(String(key.value)) || !isMap(value)) return;
-      for (const { value: file } of value.items) {
-        const [start, end] = isScalar(file) ? (file.range ?? [0, 0]) : [0, 0];
+      if (!isScalar(key) || !keys.includes(String(key.value)) || !isMap(value)) return;
+      for (const { value: entry } of value.items) {
+        const [start, end] = isScalar(entry) ? (entry.range ?? [0, 0]) : [0, 0];
         found.push({ start, end });
       }
     },
@@ -108,3 +119,12 @@ const refuse = ({ name, meant }: CharacterName, at: Span): Finding => ({
   message: `This is ${name}, which cluster.yaml may not contain here.`,
   hint: meant === '' ? 'Delete it, or type the line again.' : `Type ${typed(meant)} in its place, or the line again.`,
 });
+
+/** Nobody knows whether the program that reads a variable needs this character, or the one that it looks like. */
+const inVariable = (character: string, name: CharacterName, at: Span): Finding => ({
+  ...refuse(name, at),
+  hint: `Type ${typed(name.meant)} in its place. To keep it, write \`${escaped(character)}\` between double quotes.`,
+});
+
+const escaped = (character: string): string =>
+  character.replaceAll(/./gs, unit => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);

@@ -102,6 +102,7 @@ function inBrackets(lines: readonly Line[]): boolean {
 }
 
 function wrongForm({ content }: Line): Slip {
+  if (/^(;|\/\/)/.test(content)) return ['A comment begins with `#`.', 'Write `#` at the beginning of this line.'];
   const [, mark, entry] = /^([-*•+])\s*(\w.*)$/.exec(content) ?? [];
   if (mark === '-') return ['A blank is missing after the dash.', `Write \`- ${entry}\`.`];
   if (mark !== undefined)

@@ -68,7 +68,7 @@ describe(`a cluster that runs ${older}`, { timeout: 240_000 }, () => {
   it('whose new release does not start stops after the first BE, with tablets balanced as before', async () => {
     cluster.declare({
       version: newer,
-      defaults: { be_conf: { be_service_threads: 1.5 } },
+      defaults: { be_conf: { datacache_disk_high_level: 1.5 } },
       more: { timeouts: { be_ready: 20 } },
     });
     const before = await cluster.containers();

@@ -17,7 +17,7 @@ defaults:
   fe: none
   be: { count: 1, mem_limit: 40G, cpuset: 0-15, storage: &disks [{ path: /d1/be, medium: SSD, capacity: 1T }, { path: /d2/be }], instances: [{ storage: *disks, mem_limit: 41G, cpuset: 0-7, ports: {}, be_conf: { arrow_flight_port: 9419 } }] }
   ports: { http_port: 18030, rpc_port: 19020, query_port: 19030, edit_log_port: 19010, be_port: 19060, be_http_port: 18040, heartbeat_service_port: 19050, brpc_port: 18060, starlet_port: 19070 }
-  ulimits: { nofile: 20000, nproc: 20000, core: 0, memlock: -1, stack: -1 }
+  ulimits: { nofile: 70000, nproc: 20000, core: 0, memlock: -1, stack: -1 }
   labels: { location: rack:r1 }
   resources: { memory: 64G, fe_heap: 8G, fe_cpus: 4, be_cpus: 12.5 }
   fe_conf: { max_query_retry_time: 3 }
@@ -43,7 +43,7 @@ hosts:
     fe: observer
     be: { count: 2, mem_limit: 20G, storage: [{ path: /d1/be, medium: HDD, capacity: 500G }], instances: [{}, { storage: [{ path: /d3/be, medium: SSD, capacity: 1T }], mem_limit: 22G, ports: { be_port: 29060, be_http_port: 28040, heartbeat_service_port: 29050, brpc_port: 28060, starlet_port: 29070 } }] }
     ports: { be_port: 9160, be_http_port: 8140, heartbeat_service_port: 9150, brpc_port: 8160, starlet_port: 9170 }
-    ulimits: { nofile: 30000, nproc: 30000 }
+    ulimits: { nofile: 80000, nproc: 30000 }
     labels: { location: rack:r2 }
     resources: { memory: 128G, fe_heap: 16G }
     fe_conf: {}

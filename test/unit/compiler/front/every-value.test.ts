@@ -36,7 +36,13 @@ const formsOf: Readonly<Record<string, Forms>> = {
   version: value => [`v${value}`, value.replace(/\.(\d+)$/, '.0$1'), `"StarRocks ${value}"`, `${value};`],
   name: value => [value.toUpperCase(), `"${value}. "`, `${value};`],
   label: value => [value.replace(':', '='), `"${value.replace(':', ': ')}"`, value.toUpperCase()],
-  compact: value => [`" ${value}"`, `"${value},"`, `${value};`],
+  ...Object.fromEntries(
+    ['cpuset', 'owner', 'registry', 'servers'].map(kind => [
+      kind,
+      value => [`" ${value}"`, `"${value},"`, `${value};`],
+    ]),
+  ),
+  cpus: value => [`"${value}"`, `${Number(value) * 1000}m`, `${value};`],
   text: value => [`" ${value} "`, `"'${value}'"`, `${value};`],
   host_key: value => [`"${value} root@db"`, `"256 ${value} root@db (ED25519)"`, `"${value}\\n"`],
 };
@@ -51,6 +57,7 @@ function kindOf(node: SchemaNode, value: unknown): string | undefined {
     return typeof value === 'string' && kind === 'files' && !value.startsWith('/') ? undefined : entries[kind];
   }
   if (node.enum !== undefined || value === 'none') return 'enum';
+  if (kind === 'memory') return 'size';
   if (kind === 'share') return /%$/.test(String(value)) ? undefined : 'size';
   if (kind !== '' && typeof value === 'string') return formsOf[kind] === undefined ? undefined : kind;
   if (typeof value === 'string') return 'text';

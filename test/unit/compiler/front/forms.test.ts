@@ -40,6 +40,19 @@ it.each([
   expect(toldForms(meaningOf(withLine(line)).taken, withLine(line))).toBe(told);
 });
 
+it.each([
+  ['CPUs', '0,1'],
+  ['CPUs', '0-7, 16-23'],
+  ['name of a variable', '${S3_KEY}'],
+  ['name of a variable', '${{ secrets.S3_KEY }}'],
+])('between braces, %s: %s means what it means in quotes', (place, form) => {
+  const [bare = '', quoted = ''] = [form, `"${form}"`].map(value => places[place]?.(value));
+  const { cluster } = meaningOf(quoted);
+  expect(cluster).not.toBeNull();
+  expect(meaningOf(bare).cluster).toEqual(cluster);
+  expect(meaningOf(format(bare))).toEqual({ cluster, errors: [], taken: [] });
+});
+
 it('a variable of a container is what the file says', () => {
   const env = 'A: True, B: 007, C: 1e3, D: "yes", E: FALSE, F: no';
   const { cluster, taken } = meaningOf(withLine(`defaults: { be_env: { ${env} } }`));

@@ -29,6 +29,12 @@ export const places: Readonly<Record<string, (value: string) => string>> = {
   machines: value => `${three.replace(/hosts:[\s\S]*/, '')}hosts: ${value}\n`,
   'setting of an FE': value => withLine(`defaults: { fe_conf: { ${value} } }`),
   'setting of a BE': value => withLine(`defaults: { be_conf: { ${value} } }`),
+  period: value => withLine(`monitoring: { host: 192.168.1.10, retention: ${value} }`),
+  'count of CPUs': value => withHost(`resources: { be_cpus: ${value} }`),
+  registry: value => withLine(`images: { registry: ${value} }`),
+  user: value => withHost(`run_as: ${value}`),
+  'name of a machine': value => withHosts('db-1', 'db-2', value).replace('192.168.1.10', 'db-1'),
+  'address of clients': value => withLine(`clients: { hosts: [192.168.1.10, 192.168.1.11], address: ${value} }`),
   'JVM options': value => withLine(`defaults:\n  fe_java_options: ${value}`),
 };
 
@@ -88,6 +94,15 @@ export const meanings: readonly [place: keyof typeof places, clean: string, form
     ['"/disk1,medium:SSD;/disk2,medium:hdd"', '["/disk1,medium:SSD", "/disk2,medium:HDD"]'],
   ],
   ['CPUs', '"0-7,16-23"', ['"0-7, 16-23"', '"0 - 7,16 - 23"']],
+  ['seconds', '3960', ['1.1h']],
+  ['period', '1d', ['daily', '1 day', '86400s']],
+  ['period', '36h', ['36hrs', '1.5d', '1d 12h', '2160min']],
+  ['count of CPUs', '0.5', ['500m', '".5"']],
+  ['registry', 'mirror.internal:5000', ['mirror.internal:5000/', 'https://mirror.internal:5000/']],
+  ['user', '"1000:0"', ['"1000 : 0"']],
+  ['name of a machine', 'db-3.internal', ['db-3.internal:9050', 'http://db-3.internal:8040/']],
+  ['address of clients', '192.168.1.100', ['192.168.1.100:3306', '192.168.1.100/24']],
+  ['setting of a BE', 'be_service_threads: 64', ['be_service_threads: 64.0']],
   ['CPUs', '"3"', ['3']],
   [
     'machines',

@@ -8,13 +8,13 @@ const said = (defaults: string, more = ''): string[] => diagnose(withDefaults(de
 const proposed = (diagnostic = ''): string => /\| .*?(?:Write|machine:) `([^`]+)`/.exec(diagnostic)?.[1] ?? '';
 
 const bucket = (properties: string, secrets = 'aws.s3.access_key: ID, aws.s3.secret_key: KEY'): string =>
-  `shared_data: { location: s3://lake/a, properties: { aws.s3.region: eu, ${properties} }, secrets: { ${secrets} } }\n`;
+  `shared_data: { location: s3://lake/a, properties: { aws.s3.region: eu-west-1, ${properties} }, secrets: { ${secrets} } }\n`;
 
 describe('object storage in fe.conf', () => {
   it.each([
     [
-      'aws_s3_path: lake/a, aws_s3_region: eu, aws_s3_use_instance_profile: true',
-      '{ location: s3://lake/a, properties: { aws.s3.region: eu, aws.s3.use_instance_profile: true } }',
+      'aws_s3_path: lake/a, aws_s3_region: eu-west-1, aws_s3_use_instance_profile: true',
+      '{ location: s3://lake/a, properties: { aws.s3.region: eu-west-1, aws.s3.use_instance_profile: true } }',
     ],
     [
       'aws_s3_path: lake/a, aws_s3_endpoint: "http://minio:9000", aws_s3_access_key: hunter2, aws_s3_secret_key: hunter2',
@@ -25,8 +25,8 @@ describe('object storage in fe.conf', () => {
       [', aws_s3_path: lake/a', '/a'],
       ['', ''],
     ].map(([path, folder]): [string, string] => [
-      `aws_s3_bucket: lake${path}, aws_s3_region: eu, aws_s3_use_instance_profile: true`,
-      `{ location: s3://lake${folder}, properties: { aws.s3.region: eu, aws.s3.use_instance_profile: true } }`,
+      `aws_s3_bucket: lake${path}, aws_s3_region: eu-west-1, aws_s3_use_instance_profile: true`,
+      `{ location: s3://lake${folder}, properties: { aws.s3.region: eu-west-1, aws.s3.use_instance_profile: true } }`,
     ]),
     ['cloud_native_storage_type: HDFS, cloud_native_hdfs_url: "hdfs://nn:9000/a"', '{ location: hdfs://nn:9000/a }'],
   ])('gets the `shared_data` that compiles: %s', (lines, shared) => {
@@ -76,9 +76,9 @@ describe('object storage in fe.conf', () => {
       'fe_secrets: { aws_s3_secret_key: KEY }',
       'Write `aws.s3.secret_key: AWS_S3_SECRET_KEY` under `shared_data.secrets`',
     ],
-    ['fe_conf: { aws_s3_region: us }', '`aws.s3.region` of `shared_data` has another value.'],
+    ['fe_conf: { aws_s3_region: us-east-1 }', '`aws.s3.region` of `shared_data` has another value.'],
     ['fe_conf: { aws_s3_path: lake/b }', '`shared_data.location` is not s3://lake/b.'],
-    ['fe_conf: { aws_s3_region: eu }', 'Delete the line'],
+    ['fe_conf: { aws_s3_region: eu-west-1 }', 'Delete the line'],
     ['fe_conf: { aws_s3_path: lake/a/ }', 'Delete the line'],
     ['fe_conf: { cloud_native_storage_type: S3 }', 'Delete the line'],
   ])('beside `shared_data`, %s: %s', (line, hint) => {

@@ -133,7 +133,7 @@ describe('what hosts share', () => {
       '{ address: 192.168.1.10, fe: follower }',
       '192.168.1.11',
       '{ address: 192.168.1.12, ulimits: { nproc: 2000 }, ssh: { port: 2222, ssh_host: db-3.internal }, fe_conf: { b: 3 }, be_conf: { x: 9 } }',
-    )}defaults: { fe: none, ulimits: { nofile: 20000 }, ssh: { user: deploy, sudo: true, bastion: { host: gate, user: jump } }, be_conf: { x: 1, y: 2 }, labels: { location: "rack:r1" }, deploy_dir: /srv/sr }\n`;
+    )}defaults: { fe: none, ulimits: { nofile: 70000 }, ssh: { user: deploy, sudo: true, bastion: { host: gate, user: jump } }, be_conf: { x: 1, y: 2 }, labels: { location: "rack:r1" }, deploy_dir: /srv/sr }\n`;
     const [, plain, own] = clusterOf(text).hosts;
     expect(plain?.fe).toBeNull();
     expect(plain?.ssh).toEqual({
@@ -145,7 +145,7 @@ describe('what hosts share', () => {
       bastion: { host: 'gate', port: 22, user: 'jump', host_key: null },
     });
     expect(own?.ssh).toMatchObject({ host: 'db-3.internal', port: 2222, user: 'deploy', sudo: true });
-    expect(own?.ulimits).toMatchObject({ nofile: 20000, nproc: 2000 });
+    expect(own?.ulimits).toMatchObject({ nofile: 70000, nproc: 2000 });
     expect(own?.be[0]?.conf).toEqual({ x: '9', y: '2' });
     expect([plain?.labels.location, plain?.deploy_dir]).toEqual(['rack:r1', '/srv/sr']);
   });

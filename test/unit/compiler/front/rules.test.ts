@@ -33,7 +33,7 @@ const cases: readonly [string, string, ...string[]][] = [
   [
     'a command as an address',
     withHosts('192.168.1.10', '$(id)', '192.168.1.12'),
-    '6:5 E_ADDRESS `$(id)` is neither an IP address nor a host name. | Write four numbers with dots between them, such as 192.168.1.10.',
+    '6:5 E_ADDRESS `$(id)` is neither an IP address nor a host name. | Write one address such as 192.168.1.10, or one name such as db-1.internal.',
   ],
   [
     'one address twice',

@@ -41,8 +41,12 @@ it('ports of BEs are refused, because compute nodes have their own', () => {
   expect(cluster.hosts[0]?.be[0]?.ports.heartbeat_service_port).toBe(9051);
 });
 
-it.each(['aws.s3.enable_ssl', 'aws.s3.something_new'])('the property %s passes', name => {
-  expect(diagnose(file(volume.replace('{ aws.s3.region', `{ ${name}: true, aws.s3.region`)))).toEqual([]);
+it.each([
+  ['aws.s3.enable_ssl', '4.1.8'],
+  ['aws.s3.something_new', '4.2.0'],
+])('the property %s passes with StarRocks %s', (name, release) => {
+  const text = file(volume.replace('{ aws.s3.region', `{ ${name}: true, aws.s3.region`));
+  expect(diagnose(text.replace(/\d\.\d\.\d+(?= \})/, release)).filter(said => / E_/.test(said))).toEqual([]);
 });
 
 describe('a cluster on object storage', () => {

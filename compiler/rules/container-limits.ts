@@ -1,0 +1,62 @@
+import type { Finding } from '../diagnostics/finding.ts';
+import { definitions } from '../schema/cluster-yaml.ts';
+import { valueText } from '../schema/settings.ts';
+import type { Placed } from '../source/span.ts';
+import type { Draft, DraftHost } from './draft.ts';
+
+/** Refuses CPUs, users and limits of the right form with which a container or its node does not start. */
+export const checkContainerLimits = ({ hosts }: Draft): Finding[] =>
+  hosts.flatMap(host => [
+    ...checkSet(host.resources.memory_nodes, NUMA_NODES),
+    ...host.be.flatMap(({ cpuset, memory_nodes }) => [
+      ...checkSet(cpuset, CPUS),
+      ...checkSet(memory_nodes, NUMA_NODES),
+    ]),
+    ...checkOwner(host.run_as),
+    ...checkOpenFiles(host),
+  ]);
+
+/** The most that Linux can be built for: NR_CPUS and MAX_NUMNODES. */
+const CPUS = { name: 'CPU', count: 8192 };
+const NUMA_NODES = { name: 'NUMA node', count: 1024 };
+
+function checkSet(set: Placed<string> | undefined, { name, count }: typeof CPUS): Finding[] {
+  if (set === undefined || !new RegExp(definitions.cpuset.pattern).test(set.value)) return [];
+  const refuse = (message: string, hint: string): Finding[] => [{ code: 'E_RANGE', at: set.at, message, hint }];
+  for (const range of set.value.split(',')) {
+    const [from = 0, to = from] = range.split('-').map(Number);
+    if (Math.max(from, to) >= count)
+      return refuse(
+        `No machine has a ${name} ${Math.max(from, to)}: Linux counts them from 0 to at most ${count - 1}.`,
+        'Write their numbers as `lscpu` lists them, and no mask of bits.',
+      );
+    if (from > to) return refuse(`The range ${range} ends before it begins.`, `Write ${to}-${from} in its place.`);
+  }
+  return [];
+}
+
+/** The next number means "nobody" to `chown`. */
+const LARGEST_ID = 2 ** 32 - 2;
+
+function checkOwner(owner: Placed<string> | undefined): Finding[] {
+  if (owner === undefined || !owner.value.split(':').some(id => Number(id) > LARGEST_ID)) return [];
+  const message = `Linux has no user and no group above ${LARGEST_ID}.`;
+  return [{ code: 'E_RANGE', at: owner.at, message, hint: 'Write the numbers that `id -u` and `id -g` print.' }];
+}
+
+/** A BE with a lower limit ends at its start (config.h, storage_engine.cpp). */
+const LEAST_FILES = { key: 'min_file_descriptor_number', byDefault: 60_000 };
+
+function checkOpenFiles({ be, ulimits: { nofile } }: DraftHost): Finding[] {
+  const { key, byDefault } = LEAST_FILES;
+  const limit = nofile?.value ?? definitions.ulimits.properties.nofile.default;
+  return be.flatMap(({ conf }): Finding[] => {
+    const line = conf.find(({ name }) => name === key);
+    const least = line === undefined ? byDefault : Number(valueText(line.value));
+    const at = (nofile ?? line?.value)?.at;
+    if (at === undefined || !(limit < least)) return [];
+    const message = `A BE does not start with fewer than ${least} open files, and \`ulimits.nofile\` is ${limit}.`;
+    const hint = `Raise it. If the machine allows no more, write \`${key}: ${limit}\` under \`be_conf\`.`;
+    return [{ code: 'E_RANGE', at, message, hint }];
+  });
+}
