@@ -5,6 +5,7 @@ import { Command } from 'commander';
 import { type Compiled, compile } from '../compile.ts';
 import { renderAsAnnotations } from '../diagnostics/annotation.ts';
 import { plural } from '../diagnostics/counted.ts';
+import type { Diagnostic } from '../diagnostics/diagnostic.ts';
 import { renderAsJson } from '../diagnostics/json.ts';
 import { renderForTerminal } from '../diagnostics/terminal.ts';
 import { DIGESTS } from '../emit/kept-digests.ts';
@@ -36,29 +37,17 @@ function runCompile(options: CompileOptions): number {
   const text = readClusterFile(options.cluster);
   const previousFile = join(options.out, 'cluster.json');
   const previous = readIfThere(previousFile);
-  const others = otherClusters(options.cluster);
   const digests = readIfThere(join(options.out, DIGESTS));
-  const known = withKnownPorts(previousFile, previous);
-  const tried = isFirstDraft(previousFile);
-  const conf = (): string => confIn(options.out);
-  const compiled = compile({
-    file: options.cluster,
-    text,
-    previous: known,
-    previousFile,
-    digests,
-    others,
-    conf,
-    tried,
-  });
-  tell(
-    compiled,
-    new Map([
-      [options.cluster, decodeText(text)],
-      [previousFile, previous ?? ''],
-    ]),
-    options,
-  );
+  const compiled = compile({ ...lastCompile(options), file: options.cluster, text, previousFile, digests });
+  if (options.json === true) process.stdout.write(renderAsJson(compiled.diagnostics));
+  else
+    tellDiagnostics(
+      compiled.diagnostics,
+      new Map([
+        [options.cluster, decodeText(text)],
+        [previousFile, previous ?? ''],
+      ]),
+    );
   const forms = options.json === true ? null : toldForms(compiled.taken, decodeText(text));
   if (forms !== null) say(forms);
   if (compiled.files === null) return 1;
@@ -73,6 +62,22 @@ function runCompile(options: CompileOptions): number {
   }
   write(out, options, compiled, changes);
   return 0;
+}
+
+/** Reads what else decides whether a cluster file compiles: its compiled folder, and the other clusters. */
+export function lastCompile({
+  cluster,
+  out,
+}: Pick<CompileOptions, 'cluster' | 'out'>): Required<
+  Pick<Parameters<typeof compile>[0], 'previous' | 'tried' | 'others' | 'conf'>
+> {
+  const file = join(out, 'cluster.json');
+  return {
+    previous: withKnownPorts(file, readIfThere(file)),
+    tried: isFirstDraft(file),
+    others: otherClusters(cluster),
+    conf: () => confIn(out),
+  };
 }
 
 function write(
@@ -101,8 +106,8 @@ function write(
   say(own.length > 0 ? `compiled for ${machines}` : `${options.out} is up to date: ${machines}`);
 }
 
-function tell({ diagnostics }: Compiled, texts: ReadonlyMap<string, string>, { json }: CompileOptions): void {
-  if (json === true) return void process.stdout.write(renderAsJson(diagnostics));
+/** @param texts of the files in which the diagnostics have their places, by name */
+export function tellDiagnostics(diagnostics: readonly Diagnostic[], texts: ReadonlyMap<string, string>): void {
   if (process.env['GITHUB_ACTIONS'] === 'true') process.stdout.write(renderAsAnnotations(diagnostics));
   const colour = process.stderr.isTTY && !process.env['NO_COLOR'] ? 'always' : 'never';
   for (const [file, text] of texts) {

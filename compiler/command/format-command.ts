@@ -1,14 +1,14 @@
 /** Writes the clean form of each value into the cluster file. */
 
-import { statSync } from 'node:fs';
+import { realpathSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { Command } from 'commander';
-import { formEdits } from '../forms/format.ts';
+import { readPrevious } from '../contract/read-previous.ts';
+import { type Formatted, format, type Step } from '../forms/format.ts';
 import { bothForms } from '../forms/told.ts';
-import { readCluster } from '../read.ts';
-import { decodeText } from '../source/decode.ts';
-import { type Edit, edited } from '../source/edit.ts';
 import { lineAt } from '../source/span.ts';
-import { finish, readClusterFile, say } from './finish.ts';
+import { lastCompile, tellDiagnostics } from './compile-command.ts';
+import { finish, Refusal, readClusterFile, say } from './finish.ts';
 import { writeWhole } from './write-whole.ts';
 
 interface FormatOptions {
@@ -16,35 +16,49 @@ interface FormatOptions {
   readonly check?: boolean;
 }
 
-/** @returns the exit code: 0, or 2 if `--check` finds something to write */
+/** @returns the exit code: 0, 1 if the file does not compile in its clean form, or 2 if `--check` finds something to write */
 function runFormat({ cluster, check }: FormatOptions): number {
   const bytes = readClusterFile(cluster);
-  const before = decodeText(bytes);
-  const { taken } = readCluster({ file: cluster, text: bytes, previous: undefined });
-  const edits = formEdits(before, taken);
-  const after = edited(before, edits);
-  if (Buffer.from(after).equals(bytes)) {
+  const last = lastCompile({ cluster, out: join(dirname(cluster), 'generated') });
+  const formatted = format({ ...last, file: cluster, text: bytes, previous: readPrevious(last.previous).json });
+  if (formatted.outcome !== 'proven') throw refusal(cluster, formatted);
+  if (Buffer.from(formatted.text).equals(bytes)) {
     say(`${cluster} has its clean form`);
     return 0;
   }
-  for (const line of shown(before, edits)) say(line);
+  for (const line of shown(formatted.steps)) say(line);
   if (check === true) return 2;
-  writeWhole(cluster, after, statSync(cluster).mode);
+  writeWhole(realpathSync(cluster), formatted.text, statSync(cluster).mode);
   say(`${cluster} written`);
   return 0;
 }
 
+/** Prints the errors, and returns the last sentence. */
+function refusal(file: string, formatted: Exclude<Formatted, { outcome: 'proven' }>): Refusal {
+  if (formatted.outcome === 'would differ')
+    return new Refusal(
+      `${file} stays as it is: in its clean form, it would mean something else. It compiles as it is.`,
+    );
+  tellDiagnostics(formatted.errors, new Map([[file, formatted.text]]));
+  return new Refusal(
+    formatted.outcome === 'fails'
+      ? `${file} stays as it is, because it does not compile.`
+      : `${file} stays as it is: the lines above show its clean form, which does not compile.`,
+  );
+}
+
 const mostLines = 16;
 
-function shown(text: string, edits: readonly Edit[]): string[] {
-  const lines = edits.map(
-    ({ from, to, text: clean }) =>
-      `line ${lineAt(text, from)}: ${bothForms(text.slice(from, to), clean, 64).join(' → ')}`,
-  );
-  if (lines.length === 0) return ['saved as UTF-8'];
-  return lines.length > mostLines
-    ? [...lines.slice(0, mostLines - 1), `… and ${lines.length - mostLines + 1} more`]
-    : lines;
+function shown(steps: readonly Step[]): string[] {
+  const all = steps.flatMap(({ text, edits }) => edits.map(edit => ({ ...edit, before: text })));
+  if (all.length === 0) return ['saved as UTF-8'];
+  const lines = all
+    .slice(0, all.length > mostLines ? mostLines - 1 : mostLines)
+    .map(
+      ({ from, to, text, before }) =>
+        `line ${lineAt(before, from)}: ${bothForms(before.slice(from, to), text, 64).join(' → ')}`,
+    );
+  return all.length > lines.length ? [...lines, `… and ${all.length - lines.length} more`] : lines;
 }
 
 export const formatCommand = (): Command =>

@@ -1,45 +1,67 @@
-import { readCluster } from '../read.ts';
-import { severalAddresses } from '../rules/address-slip.ts';
-import { asMeant } from '../source/as-meant.ts';
-import { type Edit, editAt, edited, overlaid } from '../source/edit.ts';
-import { child, items, type Node } from '../source/node.ts';
-import { parse } from '../source/parse.ts';
+import type { Diagnostic } from '../diagnostics/diagnostic.ts';
+import { wishesOf } from '../emit/wish.ts';
+import { type ReadCluster, readCluster } from '../read.ts';
+import { decode } from '../source/decode.ts';
+import { type Edit, edited } from '../source/edit.ts';
 import type { Taken } from './clean-form.ts';
+import { machineEdits } from './machine-edits.ts';
 
-/**
- * Finds what to write into the text of cluster.yaml: the clean form of each value, and each machine of a range as an entry
- * of its own. Comments, order and layout stay.
- * @param taken what `readCluster` took for what in this text
- * @returns the edits in the order of the file
- */
-export function formEdits(text: string, taken: readonly Taken[]): Edit[] {
-  const { text: meant, placed } = asMeant(text);
-  const { root } = parse(meant);
-  const machines = (root === null ? [] : machineEdits(meant, root)).map(one => editAt(one, placed));
-  const values = taken.map(one => cleanEdit(text, one));
-  return overlaid(values, machines);
+/** Edits of a text, in its order. */
+export interface Step {
+  readonly text: string;
+  readonly edits: readonly Edit[];
 }
 
-/** Returns the text of cluster.yaml with every value in its clean form. */
+export type Formatted =
+  /** The text compiles, and to the same as before if the file compiled. It may be the text of the file. */
+  | { readonly outcome: 'proven'; readonly text: string; readonly steps: readonly Step[] }
+  /** The errors have their places in `text`. With `would fail`, that is the clean form and not the file. */
+  | { readonly outcome: 'fails' | 'would fail'; readonly text: string; readonly errors: readonly Diagnostic[] }
+  /** The file compiles, and its clean form would not mean the same. */
+  | { readonly outcome: 'would differ' };
+
+/**
+ * Writes each value in its clean form, and each machine of a range as an entry of its own. Comments, order, layout and line
+ * ends stay. It reads the result as the compiler does before it calls it proven.
+ * @param propose makes the new text; nothing trusts it
+ */
+export function format(input: Parameters<typeof readCluster>[0], propose = cleanForm): Formatted {
+  const before = readCluster(input);
+  const { text, findings } = decode(input.text);
+  const fails = { outcome: 'fails', text, errors: errorsOf(before) } as const;
+  // The text of such a file is not what its bytes say.
+  if (findings.some(({ code }) => code.startsWith('E_'))) return fails;
+  const clean = propose(text, before.taken);
+  const after = clean.text === text ? before : readCluster({ ...input, text: clean.text });
+  if (before.cluster !== null && meaningOf(before) !== meaningOf(after)) return { outcome: 'would differ' };
+  if (after.cluster !== null) return { outcome: 'proven', ...clean };
+  const known = new Set(fails.errors.map(({ code }) => code));
+  const errors = errorsOf(after);
+  // The machines of a range can have errors that the range does not show, such as an address that is there twice.
+  return errors.every(({ code }) => known.has(code)) ? fails : { outcome: 'would fail', text: clean.text, errors };
+}
+
+const errorsOf = ({ diagnostics }: ReadCluster): Diagnostic[] =>
+  diagnostics.filter(({ severity }) => severity === 'error');
+
+/** All compiled files follow from these two. */
+const meaningOf = ({ cluster, root }: ReadCluster): string => JSON.stringify([cluster, root && [...wishesOf(root)]]);
+
+/** Returns the clean form without a proof, for a caller that changes or compiles the text itself. */
 export const inCleanForm = (text: string): string =>
-  edited(text, formEdits(text, readCluster({ file: 'cluster.yaml', text, previous: undefined }).taken));
+  cleanForm(text, readCluster({ file: 'cluster.yaml', text, previous: undefined }).taken).text;
+
+function cleanForm(text: string, taken: readonly Taken[]): { text: string; steps: Step[] } {
+  const values = { text, edits: taken.map(one => cleanEdit(text, one)) };
+  const withValues = edited(text, values.edits);
+  const machines = { text: withValues, edits: machineEdits(withValues) };
+  return { text: edited(withValues, machines.edits), steps: [values, machines] };
+}
 
 function cleanEdit(text: string, { at: { start, end }, clean }: Taken): Edit {
   const written = text.slice(start, end);
   // Behind `|` or `>`, the value runs to the end of its last line, and may have a comment in the first.
-  const comment = /^[|>][^\n]*?(\s+#[^\n]*)/.exec(written)?.[1] ?? '';
-  const lineEnd = /^[|>]/.test(written) ? (/\s*$/.exec(written)?.[0] ?? '') : '';
+  const comment = /^[|>]\S*([ \t]+#[^\r\n]*)/.exec(written)?.[1] ?? '';
+  const lineEnd = /^[|>]/.test(written) ? written.slice(written.trimEnd().length) : '';
   return { from: start, to: end, text: clean + comment + lineEnd };
-}
-
-function machineEdits(text: string, root: Node): Edit[] {
-  return items(child(root, 'hosts')).flatMap((entry): Edit[] => {
-    const several =
-      entry.kind === 'scalar' && typeof entry.value === 'string' ? severalAddresses(entry.value) : undefined;
-    if (several === undefined) return [];
-    const { start, end } = entry.at;
-    const before = text.slice(text.lastIndexOf('\n', start - 1) + 1, start);
-    const separator = /^ *- +$/.test(before) ? `\n${before}` : ', ';
-    return [{ from: start, to: end, text: several.join(separator) }];
-  });
 }

@@ -16,9 +16,10 @@ const PROGRAM = `
   import { Command } from 'commander';
   import { tolerateClosedPipe } from './closed-pipe.ts';
   import { compileCommand } from './compile-command.ts';
+  import { formatCommand } from './format-command.ts';
   import { importCommand } from './import-command.ts';
   tolerateClosedPipe();
-  new Command().addCommand(compileCommand(), { isDefault: true }).addCommand(importCommand()).parse();
+  new Command().addCommand(compileCommand(), { isDefault: true }).addCommand(formatCommand()).addCommand(importCommand()).parse();
 `;
 
 /** Bundled once per test file: from source, each of many runs would take a second. */
