@@ -16,7 +16,6 @@ type Written<N> = N extends { readonly additionalProperties: { readonly type: in
 export type Defaults = Written<typeof definitions.defaults>;
 /** The long form of a host. */
 export type HostEntry = Exclude<Written<typeof definitions.host>, string> & { address: string };
-export type Host = string | HostEntry;
 export type BePorts = Written<typeof definitions.ports>;
 export type StorageFolder = Written<typeof definitions.storage.items> & { path: string };
 export type Instance = Omit<Written<typeof definitions.be.properties.instances.items>, 'storage'> & {
