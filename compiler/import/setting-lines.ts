@@ -8,7 +8,7 @@ export interface SettingLine {
   readonly value: unknown;
 }
 
-const WITH_LINES = /^((fe|be)_(conf|env|secrets)|folders)$/;
+const WITH_LINES = /^((fe|be)_(conf|env|secrets)|folders|ulimits)$/;
 
 /** Tells whether the cluster keeps its machines, its data and its kind of storage without the line. */
 export const canLeaveOut = ({ key, name }: SettingLine): boolean =>

@@ -344,3 +344,11 @@ test('a cluster that cluster.yaml does not allow is refused with the reason and 
     }),
   );
 });
+
+test('a limit of an FE with which the BE beside it would not start is left out and named', () => {
+  const seen = inContainers(cluster(1, {}, 1));
+  const fe = node('fe', { limits: { nofile: '4096', nproc: '65535' } });
+  const { text, notes } = clusterYaml(seen, everywhere(seen, fe, node('be')), null);
+  expect(notes).toContainEqual(expect.stringMatching(/^Not imported: ulimits\.nofile of 10\.0\.0\.11\. /));
+  expect(errors(text)).toEqual([]);
+});
