@@ -6,14 +6,15 @@ import { type Lab, startLab } from '../lab/lab.ts';
 import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks, QUICK } from '../lab/starrocks-images.ts';
 import { type S3Server, startS3 } from '../sandbox/s3.ts';
-import { Cluster, problemsOf } from './cluster.ts';
+import { problemsOf } from './cluster.ts';
+import { LabCluster } from './lab-cluster.ts';
 
 const version = storyRelease('4.1.8');
 
 /** The tests build on one another. */
 describeInLab('a spoilt backup never ends with exit code 0', () => {
   let lab: Lab;
-  let cluster: Cluster;
+  let cluster: LabCluster;
   let s3: S3Server;
   let [older, newer, snapshot] = ['', '', ''];
 
@@ -46,7 +47,7 @@ describeInLab('a spoilt backup never ends with exit code 0', () => {
   beforeAll(async () => {
     lab = await startLab({ hosts: 1, docker: true });
     await importStarRocks(lab, version, { ...QUICK, STANDIN_TABLES: 'none' });
-    cluster = new Cluster(lab, { version });
+    cluster = new LabCluster(lab, { version });
     // The machine reaches this one at the first address of its network.
     s3 = await startS3({ address: lab.subnet.replace('.0/24', '.1'), bucket: 'backups' });
     cluster.project.env = { BACKUP_ID: s3.keys.access_key, BACKUP_KEY: s3.keys.secret_key };
