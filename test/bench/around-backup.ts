@@ -38,6 +38,8 @@ export async function aroundBackup(): Promise<string[]> {
     project.compile(clusterYaml(lab, { version, more: { backup } }));
     await project.run('deploy');
     const sql: Sql = statement => query(lab.hosts[0]?.address ?? '', statement, { limitMs: 3_600_000 });
+    // A new BE takes no table before its first report of its disks.
+    while (Number.parseFloat((await sql('SHOW BACKENDS'))[0]?.['TotalCapacity'] ?? '0') === 0) await sleep(200);
     for (const statement of ['CREATE DATABASE sales', ...FILL]) await sql(statement);
     // Only the first run proves its backup.
     const first = await ours(project);
