@@ -1,0 +1,102 @@
+import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { $ } from 'zx';
+import { describeInLab } from '../lab/describe-in-lab.ts';
+import { type Lab, startLab } from '../lab/lab.ts';
+import { storyRelease } from '../lab/real-images.ts';
+import { importStarRocks, QUICK } from '../lab/starrocks-images.ts';
+import { hasRelease, unpackRelease } from '../old-release.ts';
+import { program } from '../program.ts';
+import { type S3Server, startS3 } from '../sandbox/s3.ts';
+import { LabCluster } from './lab-cluster.ts';
+import { Project } from './project.ts';
+
+const version = storyRelease('4.1.8');
+
+/** The program of 0.3.0 itself writes the backup of format 1. Each test continues from the one before. */
+function story(): void {
+  let lab: Lab;
+  let cluster: LabCluster;
+  let s3: S3Server;
+  let old = '';
+
+  const sql = (statement: string) => cluster.sql(cluster.host(0), statement);
+  const rowsOf = async (table: string) =>
+    (await sql(`SELECT COUNT(DISTINCT id) AS found FROM ${table} WHERE id <= 99`))[0]?.['found'];
+
+  async function succeeds(cwd: string, words: readonly string[]): Promise<string> {
+    const env = { PATH: process.env['PATH'], NO_COLOR: '1', SSH_PRIVATE_KEY: lab.privateKey, ...cluster.project.env };
+    const { exitCode, stdout, stderr } = await $({
+      cwd,
+      env,
+      nothrow: true,
+      quiet: true,
+    })`${process.execPath} ${words}`;
+    expect(exitCode, stdout + stderr).toBe(0);
+    return stdout;
+  }
+  const today = (...words: readonly string[]) => succeeds(cluster.project.folder, [...program(), ...words]);
+  const listed = async (): Promise<{ name: string; format: number }[]> =>
+    JSON.parse(await today('backup', '--list', '--json'));
+
+  beforeAll(async () => {
+    lab = await startLab({ hosts: 1, docker: true });
+    await importStarRocks(lab, version, { ...QUICK, STANDIN_TABLES: 'none' });
+    cluster = new LabCluster(lab, { version });
+    // The machine reaches this one at the first address of its network.
+    s3 = await startS3({ address: lab.subnet.replace('.0/24', '.1'), bucket: 'backups' });
+    cluster.project.env = { BACKUP_ID: s3.keys.access_key, BACKUP_KEY: s3.keys.secret_key };
+    const backup = {
+      ...{ location: 's3://backups/lab', properties: { 'aws.s3.endpoint': s3.endpoint }, keep: 2 },
+      secrets: { 'aws.s3.access_key': 'BACKUP_ID', 'aws.s3.secret_key': 'BACKUP_KEY' },
+    };
+    cluster.declare({ more: { backup } });
+    await cluster.deploy();
+    await sql('CREATE DATABASE sales');
+    await sql('CREATE TABLE IF NOT EXISTS sales.orders (id BIGINT) PROPERTIES ("replication_num" = "1")');
+    await sql('INSERT INTO sales.orders VALUES (7)');
+  });
+
+  afterAll(async () => {
+    await s3?.stop();
+    cluster?.remove();
+    await lab?.stop();
+  });
+
+  const lateBackups = async () => (await cluster.run('status')).findings.filter(({ kind }) => kind === 'no-new-backup');
+
+  it('is listed, and counts for status', async () => {
+    expect(await lateBackups()).toHaveLength(1);
+    const [source, clone] = [mkdtempSync(join(tmpdir(), 'starrocks-ha-source-')), new Project(lab.privateKey)];
+    const then = (verb: string) =>
+      succeeds(clone.folder, [join(source, '.github/actions/deploy/dist/index.cjs'), verb]);
+    try {
+      unpackRelease('0.3.0', source);
+      copyFileSync(join(cluster.project.folder, 'cluster.yaml'), join(clone.folder, 'cluster.yaml'));
+      await then('compile');
+      clone.commit('Our cluster');
+      await then('backup');
+    } finally {
+      clone.remove();
+      rmSync(source, { recursive: true });
+    }
+    const all = await listed();
+    expect(all).toMatchObject([{ format: 1 }]);
+    old = all[0]?.name ?? '';
+    expect(await lateBackups()).toEqual([]);
+  });
+
+  it('stays beside a new one, and its rows come back', async () => {
+    await sql('INSERT INTO sales.orders VALUES (8)');
+    await today('backup');
+    expect(await listed()).toMatchObject([{ format: 2 }, { format: 1, name: old }]);
+    await today('restore', 'sales.orders', '--from', old, '--yes');
+    expect([await rowsOf('sales.orders'), await rowsOf('sales.orders_restored')]).toEqual(['2', '1']);
+  });
+}
+
+describeInLab('a backup that release 0.3.0 has made', () =>
+  describe.skipIf(!hasRelease('0.3.0'))('on a real machine', story),
+);
