@@ -10,8 +10,9 @@ import type { Span } from '../source/span.ts';
 import type { Draft, DraftHost } from './draft.ts';
 import { isReserved } from './environment.ts';
 import { insteadOfJavaLine } from './java-options.ts';
+import { asksForSharedData } from './run-mode.ts';
 import { checkSecrets, ofConf } from './secret-conf.ts';
-import { asksForSharedData, isStorageKey, secretsOfStorage, writeSharedData } from './storage-conf.ts';
+import { isStorageKey, secretsOfStorage, writeSharedData } from './storage-conf.ts';
 import { truthWord } from './truth-word.ts';
 
 /** Keys that the compiler writes itself, each with the hint for the user. */

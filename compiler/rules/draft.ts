@@ -3,7 +3,7 @@ import { BE, CLUSTER, definitions, FE_PORTS, type HOST, keys, OWN } from '../sch
 import { first, type Lines, linesOf, merged, type Nodes, type Read, read } from '../schema/settings.ts';
 import { child, items, type Node, text, truth } from '../source/node.ts';
 import { FILE_START, type Placed, type Span } from '../source/span.ts';
-import { asksForSharedData } from './storage-conf.ts';
+import { asksForSharedData } from './run-mode.ts';
 
 /**
  * cluster.yaml as the rules read it: with the defaults merged into each host, and with the place of every value. A

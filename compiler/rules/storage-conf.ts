@@ -5,6 +5,7 @@ import type { Finding } from '../diagnostics/finding.ts';
 import type { Clean } from '../forms/clean-value.ts';
 import { scalarOf, yamlText } from '../forms/yaml-text.ts';
 import { type Line, type Lines, valueText } from '../schema/settings.ts';
+import { asksForSharedData } from './run-mode.ts';
 import { holdsSecret, inGit, isSurelySecret, variableFor } from './secret-conf.ts';
 
 /** Settings of fe.conf from which StarRocks can make a storage volume itself. */
@@ -105,7 +106,3 @@ export const secretsOfStorage = (host: FeLines): Finding[] =>
       inGit(line.name, line.key, `Delete the line. On object storage, \`shared_data.secrets\` takes \`${entry}\`.`),
     ];
   });
-
-/** Any other text than `shared_nothing` may be a misspelt `shared_data`. */
-export const asksForSharedData = (conf: Lines): boolean =>
-  conf.some(line => line.name === 'run_mode' && !/^shared.?nothing$/i.test(valueText(line.value)));
