@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,6 +14,23 @@ it.each(['index.cjs', 'licenses.txt'])(
       const fresh = await readFile(join(folder, file), 'utf8');
       const committed = await readFile(join('.github/actions/deploy/dist', file), 'utf8');
       expect(committed === fresh).toBe(true);
+    } finally {
+      await rm(folder, { recursive: true });
+    }
+  },
+);
+
+it.runIf(process.platform === 'linux')(
+  'the bundle compiles where `ulimit -v` leaves no room for the WebAssembly of SSH',
+  async () => {
+    const folder = await mkdtemp(join(tmpdir(), 'starrocks-ha-dist-'));
+    try {
+      await bundle(folder);
+      const command = [process.execPath, join(folder, 'index.cjs'), 'compile', '--out', join(folder, 'generated')];
+      const { status, stderr } = spawnSync('bash', ['-c', 'ulimit -v 8000000 && exec "$@"', 'bash', ...command], {
+        encoding: 'utf8',
+      });
+      expect([status, stderr.slice(0, 200)]).toEqual([0, '']);
     } finally {
       await rm(folder, { recursive: true });
     }

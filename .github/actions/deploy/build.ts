@@ -33,6 +33,24 @@ const unused: Plugin = {
   },
 };
 
+/**
+ * Loads ssh2 at its first use. It starts WebAssembly when it is loaded, which reserves more addresses than `ulimit -v` may allow,
+ * and commands such as `compile` need no SSH.
+ */
+const lateSsh: Plugin = {
+  name: 'late-ssh',
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^ssh2$/ }, ({ path, namespace }) =>
+      namespace === 'late-ssh' ? null : { path, namespace: 'late-ssh' },
+    );
+    onLoad({ filter: /.*/, namespace: 'late-ssh' }, () => ({
+      contents: "export default new Proxy({}, { get: (_, name) => require('ssh2')[name] });",
+      resolveDir: root,
+      loader: 'js',
+    }));
+  },
+};
+
 /** Licences under which a package may be part of the bundle. */
 const ALLOWED = /^\(?(MIT|ISC|BSD-[23]-Clause|Apache-2\.0|0BSD|BlueOak-1\.0\.0|Unlicense)\b/;
 
@@ -71,7 +89,7 @@ const bundled = (outfile: string, licences: string | null) =>
     loader: { '.sh': 'text', '.yml': 'text', '.md': 'text', '.lua': 'text' },
     define: { LICENCES: JSON.stringify(licences) },
     banner: { js: '#!/usr/bin/env node' },
-    plugins: [noNative, unused],
+    plugins: [noNative, unused, lateSsh],
     legalComments: 'none',
     minifySyntax: true,
     minifyWhitespace: true,

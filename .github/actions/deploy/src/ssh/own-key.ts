@@ -1,4 +1,10 @@
-import ssh2, { type AnyAuthMethod, type ParsedKey, type SignCallback, type SigningRequestOptions } from 'ssh2';
+import ssh2, {
+  type AnyAuthMethod,
+  type BaseAgent,
+  type ParsedKey,
+  type SignCallback,
+  type SigningRequestOptions,
+} from 'ssh2';
 import { needsPassphrase, publicHalf, readPrivateKey } from './private-key.ts';
 
 /** A key of the person at the terminal, and the way to log in with it. */
@@ -20,24 +26,24 @@ export interface OwnKey {
 type Sign = (data: Buffer, options: SigningRequestOptions, done: SignCallback) => void;
 
 /** ssh2 offers all keys of an agent. With agents of a single key each, this program knows which one a machine took. */
-class SingleKeyAgent extends ssh2.BaseAgent {
-  readonly #publicKey: Buffer;
-  readonly #sign: Sign;
+function singleKeyAgent(publicKey: Buffer, sign: Sign): BaseAgent {
+  // At the top of this file, the class would load ssh2 for every command.
+  class SingleKeyAgent extends ssh2.BaseAgent {
+    override getIdentities(done: (error: undefined, keys: Buffer[]) => void): void {
+      done(undefined, [publicKey]);
+    }
 
-  constructor(publicKey: Buffer, sign: Sign) {
-    super();
-    this.#publicKey = publicKey;
-    this.#sign = sign;
+    override sign(
+      _key: unknown,
+      data: Buffer,
+      options: SigningRequestOptions | SignCallback,
+      done?: SignCallback,
+    ): void {
+      if (typeof options === 'function') sign(data, {}, options);
+      else if (done !== undefined) sign(data, options, done);
+    }
   }
-
-  override getIdentities(done: (error: undefined, keys: Buffer[]) => void): void {
-    done(undefined, [this.#publicKey]);
-  }
-
-  override sign(_key: unknown, data: Buffer, options: SigningRequestOptions | SignCallback, done?: SignCallback): void {
-    if (typeof options === 'function') this.#sign(data, {}, options);
-    else if (done !== undefined) this.#sign(data, options, done);
-  }
+  return new SingleKeyAgent();
 }
 
 /** Whether ssh2 can log in with a key of this kind: it cannot with certificates and security keys. */
@@ -52,7 +58,7 @@ export function agentKey(socket: string, publicKey: Buffer): OwnKey {
     publicKey,
     state: 'open',
     secrets: [],
-    login: username => ({ type: 'agent', username, agent: new SingleKeyAgent(publicKey, sign) }),
+    login: username => ({ type: 'agent', username, agent: singleKeyAgent(publicKey, sign) }),
     unlock: async () => undefined,
   };
 }
@@ -101,7 +107,7 @@ export class FileKey implements OwnKey {
       accepted();
       done(new Error(`the passphrase of ${this.file} is missing`));
     };
-    return { type: 'agent', username, agent: new SingleKeyAgent(this.#publicKey ?? Buffer.alloc(0), sign) };
+    return { type: 'agent', username, agent: singleKeyAgent(this.#publicKey ?? Buffer.alloc(0), sign) };
   }
 
   unlock(): Promise<void> {
