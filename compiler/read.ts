@@ -106,10 +106,12 @@ function portRequest(draft: Draft): PortRequest {
   return {
     fe: fe_ports,
     hosts: hosts.map(({ address, at, fe, fe_conf, be }) => ({
-      ...{ address: address?.value ?? '', at },
-      ...{ monitoring_ports: monitoringPorts(address?.value ?? '', draft) },
-      ...{ proxy_ports: proxyPorts(address?.value ?? '', draft) },
-      ...{ carriesFe: fe !== null, fe_conf_ports: { ...sharedPorts, ...confPortsOfFe(fe_conf) } },
+      address: address?.value ?? '',
+      at,
+      monitoring_ports: monitoringPorts(address?.value ?? '', draft),
+      proxy_ports: proxyPorts(address?.value ?? '', draft),
+      carriesFe: fe !== null,
+      fe_conf_ports: { ...sharedPorts, ...confPortsOfFe(fe_conf) },
       be: be.map(instance => ({ ...instance, conf_ports: confPortsOfBe(instance.conf) })),
     })),
   };

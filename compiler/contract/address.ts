@@ -15,16 +15,16 @@ export const isName = (address: string): boolean => !/^[\d.]+$|:/.test(address);
 /** Whether an address that StarRocks or cluster.yaml has is one of IPv6. */
 export const isIpv6 = (address: string): boolean => address.includes(':');
 
+const byte = '(25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
+const ipv4 = new RegExp(`^${byte}\\.${byte}\\.${byte}\\.${byte}$`);
+
 /** Returns the four numbers of an IPv4 address, or undefined for any other form, such as one with leading zeros. */
 export function parseIpv4(text: string): readonly [number, number, number, number] | undefined {
-  const parts = text.split('.');
-  if (parts.length !== 4 || !parts.every(part => /^(0|[1-9]\d{0,2})$/.test(part) && Number(part) <= 255))
-    return undefined;
-  const [a = 0, b = 0, c = 0, d = 0] = parts.map(Number);
-  return [a, b, c, d];
+  const parts = ipv4.exec(text);
+  return parts === null ? undefined : [Number(parts[1]), Number(parts[2]), Number(parts[3]), Number(parts[4])];
 }
 
-export const isIpv4 = (text: string): boolean => parseIpv4(text) !== undefined;
+export const isIpv4 = (text: string): boolean => ipv4.test(text);
 
 /**
  * Returns an IPv6 address in the short lower-case form of RFC 5952, by which an FE and a BE call themselves.

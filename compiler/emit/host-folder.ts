@@ -49,7 +49,7 @@ export interface EmittedHost {
  * @param shared the same object for all hosts, so that equal texts are made only once
  */
 export function emitHost(cluster: Cluster, host: Host, shared: Shared, before: Before): EmittedHost {
-  const mounted = mountedFiles(cluster, host);
+  const mounted = mountedFiles(cluster, host, shared);
   const { services, text } = shared.shape(host);
   const undigested = composeEnv(cluster, host, {});
   const known = services.map(({ name, definition }) => {
@@ -75,14 +75,14 @@ const script = (name: string, text: string, services: readonly ServiceName[]): M
   services.length === 0 ? [] : [{ path: `run/bin/${name}`, text, mode: '0755', services }];
 
 /** Returns the files that containers mount. They are part of the services' digests. */
-function mountedFiles(cluster: Cluster, host: Host): MountedFile[] {
+function mountedFiles(cluster: Cluster, host: Host, shared: Shared): MountedFile[] {
   const bes = host.be.map(be => beName(be.index));
   const named = Object.keys(host.extra_hosts).length === 0 ? [] : servicesWith(host, () => true);
   const owned = host.run_as === null ? [] : servicesWith(host, () => true);
   const secretive = servicesWith(host, ({ secrets }) => Object.keys(secrets).length > 0);
   return [
     ...(host.fe === null ? [] : feFiles(cluster, host, host.fe)),
-    ...host.be.flatMap(be => beFiles(cluster, host, be)),
+    ...host.be.flatMap(be => beFiles(cluster, host, be, shared)),
     ...script('be-entrypoint.sh', textFor(host.address, beEntrypoint), bes),
     ...script('be-health-check.sh', beHealthCheck, bes),
     ...textsAmong(host.fe?.files ?? [], 'starrocks-fe'),
@@ -112,9 +112,13 @@ const feFiles = (cluster: Cluster, host: Host, fe: Fe): MountedFile[] => [
   ...script('fe-entrypoint.sh', textFor(host.address, feEntrypoint), ['starrocks-fe']),
 ];
 
-function beFiles(cluster: Cluster, host: Host, be: Be): MountedFile[] {
+function beFiles(cluster: Cluster, host: Host, be: Be, shared: Shared): MountedFile[] {
   const name = beName(be.index);
-  const conf = textFor(host.address, beConf(be.conf, host.be_java_options, cluster.version, spillFolder(be)));
+  const settings = [be.conf, host.be_java_options, cluster.version, spillFolder(be)] as const;
+  const conf = textFor(
+    host.address,
+    shared.once('be.conf', JSON.stringify(settings), () => beConf(...settings)),
+  );
   return [
     mountedFile(`${name}.env`, beEnv(cluster, host, be), name),
     mountedFile(`conf/${beFolder(be.index)}/${be.index === 'cn' ? 'cn' : 'be'}.conf`, conf, name),

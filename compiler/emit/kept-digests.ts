@@ -118,7 +118,10 @@ export function digestsOf(cluster: Cluster, host: Host, texts: ServiceTexts, bef
   if (wish !== undefined && kindOf(name) !== null) {
     const { images, fe_ports } = cluster;
     const ports = host.be.find(({ index }) => beName(index) === name)?.ports;
-    const wished = sha256(canonical([wish, kindOf(name) === 'fe' ? images.fe : images.be, fe_ports, ports]));
+    const others = [kindOf(name) === 'fe' ? images.fe : images.be, fe_ports, ports];
+    // The text of `canonical([wish, ...others])`, whose end most machines share.
+    const end = texts.shared.once('wish', JSON.stringify(others), () => canonical(others).slice(1));
+    const wished = sha256(`["${wish}",${end}`);
     now.wish = marked(name, wished).slice(0, 16);
   }
   const key = `${host.address} ${name}`;

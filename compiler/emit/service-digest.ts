@@ -32,16 +32,45 @@ const CAPACITY = /,capacity:\d+/g;
  * the files that it mounts, and its env without the identity keys, all of them in the form of release 0.2.0.
  */
 export const serviceDigest = (of: ServiceTexts): string =>
-  digest(of, rendered(of), (path, text) => of.shared.fileDigest(path, text));
+  hashed(of, 'service', any => covered(any, rendered(any), (path, text) => of.shared.fileDigest(path, text)));
+
+/** The only line in which the files of equal machines differ. */
+const OWN_ADDRESS = /^HOST_IP=([\w.:-]+)$/m;
+
+/** Stands for it. A definition may hold the same text, but the env file comes last, and cannot. */
+const ANY_ADDRESS = 'HOST_IP=<any>';
+
+/**
+ * Hashes a text that is made from the texts of a service, and makes it once for all machines that differ only in their address.
+ * @param what with these texts, everything that the made one depends on
+ * @param make must keep the line with the address as it is
+ */
+function hashed(of: ServiceTexts, what: string, make: (of: ServiceTexts) => string): string {
+  const { name, definition, shared } = of;
+  const own = of.files.filter(file => file.services.includes(name));
+  const env = own.find(({ path }) => ENV_FILE.test(path));
+  const [line] = OWN_ADDRESS.exec(env?.text ?? '') ?? [];
+  if (env === undefined || line === undefined) return sha256(make(of));
+  const any = { ...env, text: env.text.replace(line, ANY_ADDRESS) };
+  const texts = own.map(file => [file.path, file === env ? any.text : shared.sha256(file.text)]);
+  const made = shared.once(definition, JSON.stringify([what, name, of.env, of.deploy_dir, texts]), () =>
+    make({ ...of, files: own.map(file => (file === env ? any : file)) }),
+  );
+  const at = made.lastIndexOf(ANY_ADDRESS);
+  return sha256(made.slice(0, at) + line + made.slice(at + ANY_ADDRESS.length));
+}
 
 /** Whether release 0.1.0 gave this digest to a service with these settings. */
 export function isDigestOf010(given: string, of: ServiceTexts): boolean {
-  const [, address = ''] = /^HOST_IP=(.*)$/m.exec(of.files.find(({ path }) => ENV_FILE.test(path))?.text ?? '') ?? [];
+  const [, address = ''] = OWN_ADDRESS.exec(of.files.find(({ path }) => ENV_FILE.test(path))?.text ?? '') ?? [];
   const definition = definitionOf010(rendered(of), address);
-  return LEFT_OUT.some(lines => given === digest(of, definition, (path, text) => fileDigestOf010(path, text, lines)));
+  return LEFT_OUT.some(
+    lines => given === sha256(covered(of, definition, (path, text) => fileDigestOf010(path, text, lines))),
+  );
 }
 
-function digest(
+/** Returns the text that a digest is the hash of. */
+function covered(
   { name, files }: ServiceTexts,
   definition: string,
   fileDigest: (path: string, text: string) => string,
@@ -52,7 +81,7 @@ function digest(
       ENV_FILE.test(path) ? [path, inForm(path, without(text, identityKeys(path)))] : [path, fileDigest(path, text)],
     )
     .sort(([a = ''], [b = '']) => (a < b ? -1 : 1));
-  return sha256(JSON.stringify([definition, mounted]));
+  return JSON.stringify([definition, mounted]);
 }
 
 /** Fills in the values and makes the folders absolute, as `docker compose config` does: a new deploy_dir counts too. */
@@ -68,7 +97,10 @@ const rendered = ({ definition, env, deploy_dir }: ServiceTexts): string =>
  * have no effect.
  * @param release of StarRocks, which decides about defaults
  */
-export function effectDigest(of: ServiceTexts, release: string): string {
+export const effectDigest = (of: ServiceTexts, release: string): string =>
+  hashed(of, `effect on ${release}`, any => effect(any, release));
+
+function effect(of: ServiceTexts, release: string): string {
   const mounted = of.files
     .filter(file => file.services.includes(of.name))
     .map(({ path, text }) => {
@@ -76,7 +108,7 @@ export function effectDigest(of: ServiceTexts, release: string): string {
       return [path, isConfFile(path) ? effectiveLines(path, text, release) : of.shared.fileDigest(path, text)];
     });
   const definition = JSON.parse(rendered(of)) as Definition;
-  return sha256(canonical([effectOf(definition, JSON.stringify([definition.command, mounted])), mounted.sort()]));
+  return canonical([effectOf(definition, JSON.stringify([definition.command, mounted])), mounted.sort()]);
 }
 
 const effectiveLines = (path: string, text: string, release: string): string[] =>

@@ -2,6 +2,7 @@ import { keepalivedServices } from '../clients/keepalived.ts';
 import { proxyServices } from '../clients/proxy.ts';
 import type { ServiceName } from '../contract/cluster-json.ts';
 import type { Host } from '../model/cluster.ts';
+import { toolsOf } from '../monitoring/tool-kinds.ts';
 import { toolServices } from '../monitoring/tools.ts';
 import { composeServices, composeText } from './compose.ts';
 import { fileDigest } from './forms-of-0.2.0.ts';
@@ -16,10 +17,17 @@ export interface Shape {
 /** Renders each shape once and hashes each text once, because thousands of hosts have only a few shapes. */
 export class Shared {
   readonly #shapes = new Map<string, Shape>();
+  readonly #ofSettings = new Map<string, Shape>();
   readonly #digests = new Map<string, string>();
-  readonly #fileDigests = new Map<string, Map<string, string>>();
+  readonly #texts = new Map<string, Map<string, string>>();
 
   shape(host: Host): Shape {
+    // Only tools have the address of their host in their definitions.
+    const settings = toolsOf(host).length > 0 ? host : { ...host, address: '', ssh: null };
+    return remembered(this.#ofSettings, JSON.stringify(settings), () => this.#shapeOf(host));
+  }
+
+  #shapeOf(host: Host): Shape {
     const services = [
       ...composeServices(host),
       ...toolServices(host),
@@ -40,8 +48,20 @@ export class Shared {
   }
 
   fileDigest(path: string, text: string): string {
-    const ofPath = remembered(this.#fileDigests, path, () => new Map<string, string>());
-    return remembered(ofPath, text, () => fileDigest(path, text));
+    return this.once(`digest of ${path}`, text, () => fileDigest(path, text));
+  }
+
+  /**
+   * Makes a text once for all hosts.
+   * @param what names the kind of text
+   * @param from with `what`, everything that the text depends on
+   */
+  once(what: string, from: string, make: () => string): string {
+    return remembered(
+      remembered(this.#texts, what, () => new Map<string, string>()),
+      from,
+      make,
+    );
   }
 }
 

@@ -21,6 +21,7 @@ const WRITTEN = /^["']*(?:(?<member>[^/]+)\/(?<prefix>\d{1,3})|(?:http:\/\/)?(?<
  * @returns undefined if it is not clear which machine the text names, or if the text says more
  */
 export function machineIn(text: string, ports: ReadonlySet<number> = usual): string | undefined {
+  if (isIpv4(text)) return text;
   const { member, prefix, server = '' } = WRITTEN.exec(text.trim())?.groups ?? {};
   if (member !== undefined) {
     const address = ipIn(member);

@@ -32,6 +32,7 @@ function severalNames(text: string): readonly string[] | undefined {
  * @returns all of them, or undefined for any other text
  */
 export function severalAddresses(text: string): readonly string[] | undefined {
+  if (isIpv4(text)) return undefined;
   const [, network = '', from = '', to = ''] = range.exec(text) ?? [];
   const count = Number(to) - Number(from) + 1;
   if (network !== '' && count > 1 && Number(to) <= 255)

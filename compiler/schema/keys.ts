@@ -45,13 +45,13 @@ export interface SchemaNode {
 }
 
 export type Definitions = typeof schema.definitions;
-const definitions: Readonly<Record<string, SchemaNode>> = schema.definitions;
+const byReference: ReadonlyMap<string, SchemaNode> = new Map(
+  Object.entries(schema.definitions).map(([name, node]) => [`#/definitions/${name}`, node]),
+);
 
 /** Returns the schema that a node refers to, or the node itself. This schema refers only to its own `definitions`. */
-export function resolve(node: SchemaNode): SchemaNode {
-  const name = node.$ref?.replace('#/definitions/', '');
-  return name === undefined ? node : (definitions[name] ?? {});
-}
+export const resolve = (node: SchemaNode): SchemaNode =>
+  node.$ref === undefined ? node : (byReference.get(node.$ref) ?? {});
 
 /** Returns the schema of a key of this mapping, or undefined if it has no such key. */
 export const schemaOfKey = ({ properties = {} }: SchemaNode, name: string): SchemaNode | undefined =>

@@ -135,5 +135,8 @@ function settleNode(reference: SchemaNode, values: unknown): unknown {
   return (values as Placed<unknown> | undefined)?.value ?? standard;
 }
 
-const mapped = (of: Readonly<Record<string, SchemaNode>>, value: (inner: SchemaNode, key: string) => unknown): object =>
-  Object.fromEntries(Object.entries(of).map(([key, inner]) => [key, value(inner, key)]));
+function mapped(of: Readonly<Record<string, SchemaNode>>, value: (inner: SchemaNode, key: string) => unknown): object {
+  const values: Record<string, unknown> = {};
+  for (const [key, inner] of Object.entries(of)) values[key] = value(inner, key);
+  return values;
+}

@@ -1,11 +1,7 @@
-import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
 import { diffLines } from 'diff';
-import { buildSync } from 'esbuild';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import { type Compiled, compile } from '#compiler/compile.ts';
+import { compilerOf, hasCommit } from './released-compiler.ts';
 import { digestsOf } from './sample.ts';
 
 /**
@@ -69,41 +65,14 @@ const SCRIPTS: Readonly<Record<string, string>> = {
   'run/bin/be-health-check.sh': 'a proxy of the machine does not make a BE unhealthy',
 };
 
-const there = [RELEASED, WITHOUT_RESTART].every(
-  commit => spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`]).status === 0,
-);
-let folder: string;
+const there = [RELEASED, WITHOUT_RESTART].every(hasCommit);
 let released: typeof compile;
 let withoutRestart: typeof compile;
 
-async function compilerOf(commit: string): Promise<typeof compile> {
-  const root = join(folder, commit);
-  mkdirSync(root);
-  const archive = execFileSync('git', ['archive', commit, 'compiler', 'package.json'], { maxBuffer: 2 ** 26 });
-  execFileSync('tar', ['-x', '-C', root], { input: archive });
-  symlinkSync(resolve('node_modules'), join(root, 'node_modules'));
-  const outfile = join(root, 'compile.cjs');
-  const entryPoints = [join(root, 'compiler/compile.ts')];
-  buildSync({
-    entryPoints,
-    outfile,
-    bundle: true,
-    platform: 'node',
-    format: 'cjs',
-    loader: { '.sh': 'text', '.lua': 'text' },
-  });
-  return (await import(outfile)).default.compile;
-}
-
 beforeAll(async () => {
   if (!there) return;
-  folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-released-'));
   released = await compilerOf(RELEASED);
   withoutRestart = await compilerOf(WITHOUT_RESTART);
-});
-
-afterAll(() => {
-  if (there) rmSync(folder, { recursive: true });
 });
 
 const filesOf = ({ files, diagnostics }: Compiled): ReadonlyMap<string, { readonly text: string }> => {
