@@ -29,8 +29,8 @@ const yaml = (conf: string): string =>
 it('a BE that ends at every start is reported long before the limit, with the cause and the line that says it', async () => {
   project.compile(yaml(''));
   expect((await project.run('deploy')).outcome).toBe('changed');
-  // The compiler knows the types of 4.1, which has this key no more.
-  project.compile(yaml(', be_conf: { datacache_disk_high_level: 1.5 }'));
+  // The first line needs a restart. The compiler knows the types of 4.1, which has the second key no more.
+  project.compile(yaml(', be_conf: { be_service_threads: 65, datacache_disk_high_level: 1.5 }'));
   const { outcome, problems, diagnoses } = await project.run('deploy');
   expect([outcome, problems.map(one => one.code)]).toEqual(['failed', ['E_NOT_READY']]);
   expect(problems[0]?.message).toMatch(/starrocks-be stops soon after each start: \d+ times/);
