@@ -56,7 +56,7 @@ export function meantAddress(text: string): { slip: string; address: string } | 
     ['has zeros in front, with which programs read another address', withoutZeros(text)],
     ['has letters that look like digits', text.replaceAll(/[oO]/g, '0').replaceAll(/[lI|]/g, '1')],
     ['is followed by a comment that lacks its blank or its `#`', text.replace(/\s*(#|\/\/|\().*$/, '')],
-    ['has a blank in it', text.replaceAll(/\s+/g, '')],
+    ['has a blank in it', text.trim().replaceAll(/\s*\.\s*/g, '.')],
     ['has quotes within the quotes', text.replaceAll(/["']/g, '')],
     ['has a comma instead of a dot', text.replaceAll(',', '.')],
     ['has an extra dot', text.replaceAll(/\.{2,}/g, '.').replace(/^\.|\.$/g, '')],

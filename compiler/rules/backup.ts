@@ -28,6 +28,12 @@ export function checkBackup({ backup }: Draft): Finding[] {
       `StarRocks cannot restore from a folder with \`${sign}\` in its name.`,
       'Choose a name without `?`, `[`, `{` and `:`.',
     );
+  // A URL leaves these out, and a bucket does not: the backup would be looked for in another place.
+  if (/\/\.{1,2}(\/|$)|[^/]\/{2,}[^/]/.test(value.replace(/^s3:\/\/[^/]*/, '')))
+    return refuse(
+      'The location has a folder that is `.`, `..` or without a name.',
+      'Write the plain path in the bucket.',
+    );
   // This program takes the keys from the run, so those in `properties` do not count.
   const secrets = { ...backup, properties: [] };
   return [

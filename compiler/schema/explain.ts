@@ -171,7 +171,10 @@ const typeNames: Readonly<Record<string, string>> = {
 function wrongType(place: Place): Finding {
   const types = typesOf(place.schema);
   const { patternErrorMessage } = place.schema;
-  const wanted = types.map(type => typeNames[type] ?? type).join(' or ');
+  const wanted =
+    place.schema['x-kind'] === 'seconds'
+      ? 'whole seconds, or a time with units such as `1m30s`'
+      : types.map(type => typeNames[type] ?? type).join(' or ');
   const { node, name } = place;
   if (node.kind === 'scalar' && node.value === null && place.path.endsWith('[]'))
     return finding('E_TYPE', place, `${capital(name)} has no value.`, 'Delete the dash, or write a value behind it.');
