@@ -26,7 +26,9 @@ export function atNextRestart({ base, head, baseFiles, headFiles }: Sides): stri
     const nodes = waiting.filter(({ service }) => service.kind === kind).length;
     const brings = changes.filter(change => change.kind === kind).map(change => change.brings);
     if (nodes === 0 || brings.length === 0) return [];
-    return [`${plural(nodes, kind.toUpperCase())} ${nodes === 1 ? 'takes' : 'take'} over ${brings.join(' and ')}`];
+    // A longer list would push the end of the sentence off the screen.
+    const what = brings.length > 2 ? plural(brings.length, 'change') : brings.join(' and ');
+    return [`${plural(nodes, kind.toUpperCase())} ${nodes === 1 ? 'takes' : 'take'} over ${what}`];
   });
   return parts.length === 0 ? '' : `${parts.join(', ')} at ${waiting.length === 1 ? 'its' : 'their'} next restart`;
 }
