@@ -47,8 +47,10 @@ function checkOwner(owner: Placed<string> | undefined): Finding[] {
 /** A BE with a lower limit ends at its start (config.h, storage_engine.cpp). */
 const LEAST_FILES = { key: 'min_file_descriptor_number', byDefault: 60_000 };
 
-function checkOpenFiles({ be, ulimits: { nofile } }: DraftHost): Finding[] {
+function checkOpenFiles({ be, be_secrets, ulimits: { nofile } }: DraftHost): Finding[] {
   const { key, byDefault } = LEAST_FILES;
+  // Only the run knows that number.
+  if (be_secrets.some(({ name }) => name === key)) return [];
   const limit = nofile?.value ?? definitions.ulimits.properties.nofile.default;
   return be.flatMap(({ conf }): Finding[] => {
     const line = conf.find(({ name }) => name === key);

@@ -4,6 +4,7 @@ import { must } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';
 import { storyRelease } from '../lab/real-images.ts';
 import { becomes, codesOf, titlesOf } from './cluster.ts';
+import { LAB_DEFAULTS } from './cluster-yaml.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 
 const TWO_DISKS = { be: { storage: [{ path: '/data/disk1' }, { path: '/data/disk2' }] } };
@@ -29,11 +30,9 @@ describeInLab('in an emergency', () => {
     const host = cluster.host(1);
     // The compiler would refuse this number, but cannot see it in a variable of the run.
     cluster.project.env = { LEAST_FILES: '8192' };
-    const hidden = {
-      be_conf: { min_file_descriptor_number: null },
-      be_secrets: { min_file_descriptor_number: 'LEAST_FILES' },
-    };
-    cluster.declare({ defaults: TWO_DISKS, host: one => (one === host ? hidden : {}) });
+    const { be_conf, ...defaults } = { ...LAB_DEFAULTS, ...TWO_DISKS };
+    const hidden = { be_secrets: { min_file_descriptor_number: 'LEAST_FILES' } };
+    cluster.declare({ more: { defaults }, host: one => (one === host ? hidden : { be_conf }) });
     const report = await cluster.run('deploy');
     expect(codesOf(report)).toEqual(['E_NOT_READY']);
     expect(report.problems[0]?.detail?.join('\n')).toMatch(/File descriptor number is less than \S+ Please use/);

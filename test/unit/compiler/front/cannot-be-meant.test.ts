@@ -92,6 +92,10 @@ it.each([
     'few open files that a BE accepts',
     withHost('ulimits: { nofile: 4096 }, be_conf: { min_file_descriptor_number: 1024 }'),
   ],
+  [
+    'few open files, and a least number that only the run knows',
+    withHost('ulimits: { nofile: 4096 }, be_secrets: { min_file_descriptor_number: LEAST_FILES }'),
+  ],
   ['few open files without a BE', withHost('be: none, ulimits: { nofile: 4096 }').replace('none', 'observer')],
   ['a robot of Harbor', login('robot$hub+deploy')],
   ['a user in the group of root', withHost('run_as: "1000:0"')],
