@@ -29,9 +29,15 @@ export const importStarRocks = (lab: Engines, version: string, env: Variables = 
 export const importStandIn = (lab: Engines, version: string, env: Variables): Promise<void> =>
   importBoth(lab, async (kind, file) => {
     await buildImageTar(kind, file, { version });
+    if (kind === 'be') await allowFewFiles(file);
     const config = { Env: Object.entries(env).map(([key, value]) => `${key}=${value}`) };
     return { file, name: imageOf(kind, version), config, borrowsNode: true };
   });
+
+/** A lab may have fewer open files than a BE accepts by default, and `import` knows that no such BE can run. */
+const allowFewFiles = (file: string): Promise<unknown> =>
+  shell({ cwd: dirname(file) })`conf=$(tar -tf ${file} | grep 'be/conf/be.conf$') && tar -xf ${file} "$conf" &&
+    echo 'min_file_descriptor_number = 1024' >>"$conf" && tar --delete -f ${file} "$conf" && tar -rf ${file} "$conf"`;
 
 const importReal = (lab: Engines, version: string): Promise<void> =>
   importBoth(lab, async (kind, file) => {
