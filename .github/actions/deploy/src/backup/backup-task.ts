@@ -7,7 +7,7 @@ import type { Database } from '../starrocks/backup/snapshot-job.ts';
 import { DATABASES, OWN_DATABASE } from '../starrocks/replicas.ts';
 import type { BucketRun } from './bucket-run.ts';
 
-/** What a run is to copy. */
+/** The databases that a run copies. */
 export interface Task {
   readonly chosen: Choice;
   /** The chosen ones that have tables with data. */

@@ -9,7 +9,7 @@ import { tellPrometheus } from './tell-prometheus.ts';
 /** Snapshots that are listed at the same time. */
 const AT_ONCE = 4;
 
-/** What a check has found. */
+/** The faults that a check has found in a backup. */
 interface Faults {
   /** Each with the table or database that cannot come back, as `sales.orders`. */
   readonly data: readonly { readonly of: string; readonly why: string }[];

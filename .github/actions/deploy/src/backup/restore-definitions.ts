@@ -8,7 +8,7 @@ import { readPresent } from '../starrocks/backup/restore-database.ts';
 import { hasDatabase, isBeside, type Part, partName, type Restoring } from '../starrocks/backup/restore-plan.ts';
 import type { BucketRun } from './bucket-run.ts';
 
-/** What a backup has beside its snapshots. */
+/** The definitions that a backup keeps beside its snapshots. */
 export interface Kept {
   /** Empty in format 1. */
   readonly definitions: Definitions;

@@ -19,7 +19,7 @@ import {
 /** Objects that are read at the same time. */
 const AT_ONCE = 8;
 
-/** What the folder of a cluster holds. */
+/** The backups in the folder of a cluster, whole or not. */
 export interface Contents {
   /** The newest first. */
   readonly backups: Backup[];
@@ -33,7 +33,7 @@ export interface Contents {
 export class BackupBucket {
   readonly #client: BucketClient;
   readonly #folder: string;
-  /** What the folders of all snapshots begin with. */
+  /** The prefix that the folders of all snapshots share. */
   readonly #snapshots: string;
 
   constructor(settings: VolumeSettings, options: ClientOptions & { readonly cluster: string }) {

@@ -45,7 +45,7 @@ export interface Copy extends CopiedDatabase {
 /** Why a database is not copied. */
 interface Failure {
   readonly error: DeployError;
-  /** What the BEs say, if they could not write to the bucket. */
+  /** The error of the BEs, if they could not write to the bucket. */
   readonly upload?: string;
 }
 

@@ -25,7 +25,7 @@ export interface FileList {
   readonly parts: readonly { readonly last: string; readonly sha256: string }[];
   /** By table, what the names of its objects begin with. */
   readonly folders: Readonly<Record<string, string>>;
-  /** What the snapshot lacked already when it was listed. */
+  /** Files that were missing already when the run listed the snapshot. */
   readonly gaps: readonly Loss[];
 }
 

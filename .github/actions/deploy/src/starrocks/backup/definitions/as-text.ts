@@ -23,7 +23,7 @@ const named = (statements: readonly string[], form: RegExp): string[] =>
   statements.flatMap(statement => form.exec(statement)?.[1] ?? []);
 
 /**
- * Sends the statements of a backup of format 1, except its routine loads. What is there already stays.
+ * Sends the statements of a backup of format 1, except its routine loads. Objects that exist already stay.
  * @returns a sentence about each thing that is not as it was
  */
 export async function sendText(sql: Cluster, text: string): Promise<string[]> {
