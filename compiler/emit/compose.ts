@@ -5,6 +5,7 @@ import { toolName } from '../monitoring/tool-kinds.ts';
 import { mebibyte, parseSize } from '../rules/size.ts';
 import { NOTICE } from './notice.ts';
 import { beFolder, beLogSource, beName, bePrefix, feSources, ROOT, SPILL, storageMount } from './service-folders.ts';
+import { BE_STOP_SECONDS } from './stop-time.ts';
 
 /** A service in the form of Compose, which takes `${NAME}` from .env. */
 export type ComposeService = Readonly<Record<string, unknown>>;
@@ -165,7 +166,7 @@ function beService(host: Host, be: Be): ComposeService {
     ...settings(host, 'be'),
     ...(cpuset !== null && { cpuset }),
     ...bound(memory_nodes),
-    ...limits(name, prefix, '120s', host),
+    ...limits(name, prefix, `${BE_STOP_SECONDS}s`, host),
     volumes: [
       ...storage,
       `${beLogSource(be)}:${ROOT}/be/log`,

@@ -3,8 +3,10 @@
  */
 
 import { javaOf } from '../releases/java.ts';
-import { RECOMMENDED } from '../releases/release-table.ts';
+import { isAtLeast } from '../releases/order.ts';
+import { RECOMMENDED, SINCE } from '../releases/release-table.ts';
 import { NOTICE } from './notice.ts';
+import { BE_STOP_ROUNDS } from './stop-time.ts';
 
 const HEADER = `# ${NOTICE}
 # \${NAME} is filled by StarRocks from the env file of this host.
@@ -36,6 +38,8 @@ meta_dir = \${STARROCKS_HOME}/meta
 default_replication_num = \${DEFAULT_REPLICATION_NUM}
 # A drained BE keeps its row until its container is gone: the deploy drops it then.
 drop_backend_after_decommission = false
+# Replicas that have missed writes are repaired only after a check. Under steady writes, checks every 20 s can be too rare.
+tablet_sched_checker_interval_seconds = 3
 
 sys_log_level = INFO
 # The container's log shows fe.log already. With true, every statement of every user would go there too.
@@ -67,6 +71,11 @@ const SPILL = {
   'spill/data': 'In the folder that `folders.be_spill` names.',
 } as const;
 
+const GRACEFUL_EXIT = `# After SIGTERM, it keeps its ports open until the leader knows and its queries have ended, at most ${BE_STOP_ROUNDS * 10} s.
+graceful_exit_wait_for_frontend_heartbeat = true
+loop_count_wait_fragments_finish = ${BE_STOP_ROUNDS}
+`;
+
 const be = (
   java: string,
   release: string,
@@ -83,7 +92,7 @@ storage_root_path = \${BE_STORAGE_ROOT_PATH}
 mem_limit = \${BE_MEM_LIMIT}
 # ${SPILL[spill]}
 spill_local_storage_dir = \${STARROCKS_HOME}/${spill}
-
+${isAtLeast(release, SINCE.beAwaitsHeartbeat) ? GRACEFUL_EXIT : ''}
 sys_log_level = INFO
 sys_log_roll_mode = SIZE-MB-512
 sys_log_roll_num = 10

@@ -39,6 +39,8 @@ export interface Change {
 export const CHANGES: readonly Change[] = [
   { release: '0.4.0', kind: 'fe', brings: 'UTF-8 for names in backups' },
   { release: '0.4.0', kind: 'be', brings: 'log files on the machine' },
+  { release: '0.4.0', kind: 'fe', brings: 'a quicker repair of replicas' },
+  { release: '0.4.0', kind: 'be', brings: 'a graceful exit' },
   { release: '0.3.0', kind: 'fe', brings: 'Java functions on StarRocks 4.2' },
   { release: '0.3.0', kind: 'be', brings: 'a lasting place for Java functions' },
   { release: '0.2.0', kind: 'fe', brings: 'shorter logs' },

@@ -104,6 +104,10 @@ export const SINCE = {
   followerDrains: '3.4.2',
   /** A leader does the same; in earlier releases it could then publish a version twice. */
   leaderDrains: '4.0.7',
+  /** A BE that stops can keep its ports open until the leader knows (`graceful_exit_wait_for_frontend_heartbeat`). */
+  beAwaitsHeartbeat: '3.4.5',
+  /** StarRocks has `ADD COMPUTE NODE BLACKLIST`. All supported releases have the blacklist for BEs. */
+  computeNodeBlacklist: '4.0.0',
   /** StarRocks has `ALTER SYSTEM TRANSFER LEADER`. */
   transferLeader: '4.2.0',
 } as const;
