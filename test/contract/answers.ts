@@ -21,9 +21,17 @@ export async function askContract(cluster: LabCluster, free: string): Promise<Ex
   // StarRocks makes its own tables a minute after its start.
   await becomes(async () => (await rows("SHOW PROC '/dbs'")).some(row => row['DbName'] === '_statistics_'), true);
   const database = (await rows("SHOW PROC '/dbs'")).find(row => row['DbName'] === CLIENT_DATABASE)?.['DbId'] ?? '';
+  const orders =
+    (await rows(`SHOW PROC '/dbs/${database}'`)).find(row => row['TableName'] === 'orders')?.['TableId'] ?? '';
+  const [replica] = await rows(`ADMIN SHOW REPLICA STATUS FROM \`${CLIENT_DATABASE}\`.\`orders\``);
+  const tablet = replica?.['TabletId'] ?? '';
+  const [place] = await rows(`SHOW TABLET ${tablet}`);
   const ids: Names = {
     database,
-    table: (await rows(`SHOW PROC '/dbs/${database}'`)).find(row => row['TableName'] === 'orders')?.['TableId'] ?? '',
+    table: orders,
+    tablet,
+    partition: place?.['PartitionId'] ?? '',
+    index: place?.['IndexId'] ?? '',
     be: (await rows('SHOW BACKENDS'))[0]?.['BackendId'] ?? '',
   };
   const addresses: Names = { leader: leader.address, follower: follower.address, other: other.address, free };

@@ -1,11 +1,13 @@
 import { partitionsStatement, replicasStatement } from '#deploy/starrocks/replicas.ts';
 import { userStatements } from '#deploy/starrocks/rights.ts';
 import { beSettingsStatement, SEES_EVERYTHING, thinTablesStatement } from '#deploy/starrocks/survey-statements.ts';
+import { badReplicasStatement } from '#deploy/starrocks/unhealthy-tablets.ts';
 import { CLIENT_DATABASE } from '../e2e/writing-client.ts';
 
 /**
  * A statement, and the part of its answer on which the program depends. The names of all columns count, and every error.
- * `{leader}`, `{follower}` and `{free}` stand for addresses; `{be}`, `{database}` and `{table}` for ids.
+ * `{leader}`, `{follower}` and `{free}` stand for addresses; `{be}`, `{database}`, `{table}`, `{partition}`,
+ * `{index}` and `{tablet}` for ids.
  */
 export interface Question {
   readonly sql: string;
@@ -94,6 +96,28 @@ const TABLES: readonly Question[] = [
   },
 ];
 
+const TABLETS: readonly Question[] = [
+  { sql: "SHOW PROC '/statistic/{database}'", values: 'UnhealthyTablets' },
+  { sql: 'SHOW TABLET {tablet}', values: 'DbName TableName', forms: 'DbId TableId PartitionId IndexId' },
+  { sql: 'SHOW TABLET 999999', values: 'DbName IndexId' },
+  {
+    sql: "SHOW PROC '/dbs/{database}/{table}/partitions/{partition}/{index}'",
+    values: 'State LstFailedVersion',
+    forms: 'TabletId ReplicaId BackendId Version',
+  },
+  { sql: badReplicasStatement(ORDERS) },
+  { sql: "SHOW PROC '/cluster_balance/pending_tablets'", where: ['TabletId', /^$/] },
+  { sql: "SHOW PROC '/transactions'", values: 'DbName', forms: 'DbId' },
+  { sql: "SHOW PROC '/transactions/{database}/running'", where: ['TransactionId', /^$/] },
+];
+
+const BLACKLIST: readonly Question[] = [
+  ...each('ADD BACKEND BLACKLIST {be}', 'ADD BACKEND BLACKLIST {be}', 'ADD BACKEND BLACKLIST 99'),
+  { sql: 'SHOW BACKEND BLACKLIST', values: 'AddBlackListType', forms: 'BackendId' },
+  ...each('DELETE BACKEND BLACKLIST {be}', 'DELETE BACKEND BLACKLIST {be}', 'SHOW BACKEND BLACKLIST'),
+  ...each('ADD COMPUTE NODE BLACKLIST 99', 'DELETE COMPUTE NODE BLACKLIST 99', 'SHOW COMPUTE NODE BLACKLIST'),
+];
+
 const SETTINGS: readonly Question[] = [
   { sql: 'ADMIN SHOW FRONTEND CONFIG', values: 'Key Value', where: ['Key', /^(run_mode|query_port)$/] },
   setting('enable_validate_password'),
@@ -136,6 +160,7 @@ const USERS: readonly Question[] = [
       values: "is_role_in_session('cluster_admin') is_role_in_session('root')",
     },
     { sql: "SHOW DATABASES LIKE 'starrocks_ha_write_check'" },
+    { sql: 'SHOW BACKEND BLACKLIST' },
     ...each(
       `SET PASSWORD = '${HASH}'`,
       `CREATE TABLE IF NOT EXISTS ${ROWS} (id BIGINT NOT NULL) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 1 PROPERTIES ("replication_num" = "3")`,
@@ -176,4 +201,13 @@ const MEMBERSHIP: readonly Question[] = [
 ];
 
 /** In this order, to a follower of three FEs and three BEs that a deploy has founded. */
-export const QUESTIONS: readonly Question[] = [...SESSION, ...NODES, ...TABLES, ...SETTINGS, ...USERS, ...MEMBERSHIP];
+export const QUESTIONS: readonly Question[] = [
+  ...SESSION,
+  ...NODES,
+  ...TABLES,
+  ...TABLETS,
+  ...BLACKLIST,
+  ...SETTINGS,
+  ...USERS,
+  ...MEMBERSHIP,
+];

@@ -49,6 +49,9 @@ async function deployed(input: Partial<RunInput> = {}): Promise<string[]> {
   return trace.map(one => kindOf(one.operation));
 }
 
+const LEAVES = ['writeBlacklisted', 'addToBlacklist', 'awaitLoads'];
+const RETURNS = ['removeFromBlacklist', 'awaitLoads', 'writeBlacklisted'];
+
 const addresses = (...indexes: readonly number[]): string[] => indexes.map(index => host(index).address);
 
 describe('what an operation does to machines and rows is what the model says', { timeout: 300_000 }, () => {
@@ -66,7 +69,7 @@ describe('what an operation does to machines and rows is what the model says', {
       ', fe_conf: { qe_max_connection: "4000" }',
     ];
     declare([0, 1, 2], index => conf[index] ?? '');
-    expect(await deployed()).toEqual(['stage', 'stage', 'activate', 'activate']);
+    expect(await deployed()).toEqual(['stage', 'stage', ...LEAVES, 'activate', ...RETURNS, 'activate']);
   });
 
   it('when the connection is cut while a BE is restarted, and in the run after that', async () => {
@@ -145,7 +148,7 @@ describe('what an operation does to machines and rows is what the model says', {
 
   it('when somebody restarts a service as it is', async () => {
     const input = { mode: 'restart', hosts: [host(1).address], service: 'starrocks-be', reason: 'a test' } as const;
-    expect(await deployed(input)).toEqual(['restart']);
+    expect(await deployed(input)).toEqual([...LEAVES, 'restart', ...RETURNS]);
   });
 
   it('when an FE has lost its metadata and joins again', async () => {

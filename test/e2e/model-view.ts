@@ -10,6 +10,9 @@ export function modelView(desired: ClusterJson, world: World, before: World): Re
   return {
     rows: rowsOf(world),
     answers: sorted(Object.entries(world.answers).map(([key, answer]) => [key, answer.known ? answer.value : null])),
+    blacklisted: Object.entries(world.blacklists ?? {})
+      .flatMap(([frontend, list]) => (list.known ? list.value.map(({ id }) => `${frontend} ${id}`) : []))
+      .sort(),
     // A run reads the switches only during a release change.
     switches: releaseChanges(desired, world) ? world.switches : {},
     hosts: sorted(
@@ -96,7 +99,17 @@ function machineOf(machine: HostWorld, before: HostWorld | null, id: string | nu
       Object.entries(machine.be).flatMap(([name, data]) =>
         data === undefined
           ? []
-          : [[name, { storage: data.storage, cluster: ours(data.cluster_id), member: ours(data.member) }] as const],
+          : [
+              [
+                name,
+                {
+                  storage: data.storage,
+                  cluster: ours(data.cluster_id),
+                  member: ours(data.member),
+                  blacklisted_on: data.blacklisted_on,
+                },
+              ] as const,
+            ],
       ),
     ),
   };

@@ -94,10 +94,13 @@ async function byTheFe(address: string, declared: ClusterJson): Promise<string[]
   const frontends = await ask(address, 'SHOW FRONTENDS');
   const backends = await ask(address, 'SHOW BACKENDS');
   const config = await ask(address, "ADMIN SHOW FRONTEND CONFIG LIKE 'tablet_sched%'");
-  if (frontends === null || backends === null || config === null) return [`the FE on ${address} does not answer`];
+  const blacklist = await ask(address, 'SHOW BACKEND BLACKLIST');
+  if (frontends === null || backends === null || config === null || blacklist === null)
+    return [`the FE on ${address} does not answer`];
   const wrong = [
     ...compared(wantedFrontends(declared), frontends.map(frontend)),
     ...compared(wantedBackends(declared), backends.map(backend)),
+    ...blacklist.map(row => `the BE ${row['BackendId']} is still on its blacklist`),
     ...config.flatMap(row => {
       const [key = '', value = ''] = [row['Key'], row['Value']];
       const usual = SWITCHES[key];

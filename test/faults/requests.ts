@@ -43,7 +43,7 @@ export const sessionRequest: ReadRequest = (arrived, address) => {
 
 const PACKET_HEADER = 4;
 const COM_QUERY = 3;
-const CHANGES = /^(?:ALTER SYSTEM|UPDATE|ADMIN SET|CANCEL|SET PASSWORD|CREATE|DROP|GRANT)\b/i;
+const CHANGES = /^(?:ALTER SYSTEM|UPDATE|ADMIN SET|CANCEL|SET PASSWORD|CREATE|DROP|GRANT|ADD|DELETE)\b/i;
 
 /** Reads MySQL packets: a length, a number, and the command. A new command has the number 0. */
 export const sqlRequest: ReadRequest = arrived => {
@@ -58,7 +58,7 @@ export const sqlRequest: ReadRequest = arrived => {
 
 function statement(text: string): Operation {
   const secret = /^SET PASSWORD/i.test(text);
-  const [verb = ''] = text.split(/["(]/);
+  const [verb = ''] = text.split(/["(]| \d+$/);
   const kind = `SQL ${(secret ? 'SET PASSWORD' : verb).replace(/^ALTER SYSTEM /i, '').trim()}`;
   return { kind, what: secret ? kind : `SQL ${text}`, carries: false };
 }

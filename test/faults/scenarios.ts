@@ -163,6 +163,9 @@ const onSecond = (index: number) => index === 1;
 const conf = (ms: number, percent: number) =>
   `, fe_conf: { qe_max_connection: "${ms}" }, be_conf: { load_process_max_memory_limit_percent: "${percent}" }`;
 
+const ofSecondBe = (percent: number) => (index: number) =>
+  index === 1 ? `, be_conf: { load_process_max_memory_limit_percent: "${percent}" }` : '';
+
 const live = (ms: number, versions: number) =>
   `, fe_conf: { qe_slow_log_ms: "${ms}" }, be_conf: { tablet_max_versions: "${versions}" }`;
 
@@ -177,6 +180,14 @@ export const SCENARIOS: readonly Scenario[] = [
     changes: [
       { ...base, name: 'config change', perHost: () => conf(4000, 20) },
       { ...base, name: 'config change back', perHost: () => conf(5000, 30) },
+    ],
+  },
+  {
+    name: 'one-be',
+    machines: 3,
+    changes: [
+      { ...base, name: 'config change of a BE', perHost: ofSecondBe(20), touches: backendOf(1) },
+      { ...base, name: 'config change of a BE back', perHost: ofSecondBe(30), touches: backendOf(1) },
     ],
   },
   {

@@ -1,5 +1,6 @@
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { type Fault, possible, strike, type Truth } from '#deploy/prove/fault.ts';
+import { withBlacklistEntry } from '#deploy/world/blacklists.ts';
 import { onHost, withFe } from '#deploy/world/change-world.ts';
 import { newBackend } from '#deploy/world/fresh-world.ts';
 import { majority } from '#deploy/world/gates.ts';
@@ -78,6 +79,13 @@ export function damaged(desired: ClusterJson, truth: Truth, { kind, at }: Damage
         const backends = rows.backends.map(one => (one === row ? { ...one, system_decommissioned: true } : one));
         return { ...rows, backends };
       });
+    case 'blacklisted': {
+      const rows = truth.world.cluster.known ? truth.world.cluster.value : null;
+      const [row, fe] = [pick(rows?.backends ?? [], at), pick(rows?.frontends ?? [], at)];
+      if (row === null || fe === null) return truth;
+      const entry = { id: row.id, automatic: at % 4 === 0 };
+      return { ...truth, world: withBlacklistEntry(truth.world, [fe.host], row.id, entry) };
+    }
     case 'switches-left-off':
       return { ...truth, world: withSwitchesOff(truth.world) };
     case 'unhealthy-tablets':

@@ -74,6 +74,7 @@ export const DAMAGES = [
   'settings-declined',
   'compute-node-added',
   'volume-differs',
+  'blacklisted',
 ] as const;
 
 /**

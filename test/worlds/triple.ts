@@ -34,7 +34,7 @@ export function triple(recipe: Recipe): Triple {
     const world = inMaintenance(now, emptyWorld(now));
     return { was: now, desired: now, truth: { world, away: {} }, halfDone: false };
   }
-  let truth: Truth = { world: filled(unfold(was, emptyWorld(was), convergeAll).end), away: {} };
+  let truth: Truth = { world: filled(unfold(was, { ...emptyWorld(was), blacklists: {} }, convergeAll).end), away: {} };
   for (const damage of recipe.before) truth = damaged(was, truth, damage);
   truth = { ...truth, world: readdressed(was, now, towards(now, was, truth.world, recipe.live)) };
   const { killed } = recipe;

@@ -41,6 +41,7 @@ const known: Readonly<Record<string, Key>> = {
   ssl_force_secure_transport: { type: 'boolean', value: 'false', mutable: true, since: '3.5.0' },
   ssl_keystore_location: { type: 'String', value: '', since: '3.4.1' },
   ssl_keystore_password: { type: 'String', value: '', since: '3.4.1' },
+  tablet_sched_checker_interval_seconds: { type: 'int', value: '20' },
   tablet_sched_disable_balance: { type: 'boolean', value: 'false', mutable: true, alias: 'disable_balance' },
   tablet_sched_disable_colocate_balance: {
     type: 'boolean',

@@ -18,8 +18,6 @@ const limitMs = scaled(5000, 1500);
 const tolerated = 3;
 /** After this time without a BE, others clone its tablets. StarRocks waits 900 s, which no test can. */
 const repairDelayMs = scaled(60_000);
-/** The tablet checker runs every 20 s. */
-const BEATS_PER_CHECK = 4;
 
 type Seen = Partial<Frontend> & Partial<Backend>;
 
@@ -32,11 +30,12 @@ const isSilence = (error: unknown): boolean => ['ETIMEDOUT', 'ESOCKETTIMEDOUT', 
 
 /** The leader asks every FE and BE once per period and writes the result. It also moves tablets and runs backups. */
 export async function keepHeartbeats(fe: FrontendProcess): Promise<void> {
+  const beatsPerCheck = Math.ceil(Number(fe.config.get('tablet_sched_checker_interval_seconds')) / 5);
   let checked: readonly number[] = [];
   for (let round = 1; ; round += 1) {
     const begun = Date.now();
-    const isCheck = round % BEATS_PER_CHECK === 0;
-    // Under writes, the replicas of a BE that is back were whole after the second check: 20 to 40 s later.
+    const isCheck = round % beatsPerCheck === 0;
+    // Under writes, the replicas of a BE that is back are whole after the second check.
     if (fe.replication.isLeader) await beat(fe, isCheck ? checked : []).catch(() => {});
     const serving = (fe.replication.state?.backends ?? []).filter(serves).map(({ id }) => id);
     checked = isCheck ? serving : checked.filter(id => serving.includes(id));

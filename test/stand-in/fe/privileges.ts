@@ -134,6 +134,11 @@ function needOf(statement: Statement, name: string): Need {
     case 'showBackends':
     case 'showComputeNodes':
       return onSystem('OPERATE', 'NODE');
+    case 'showBlacklist':
+    case 'addToBlacklist':
+    case 'removeFromBlacklist':
+      return onSystem('BLACKLIST');
+    case 'showTablet':
     case 'showProc':
     case 'showConfig':
     case 'replicaStatus':

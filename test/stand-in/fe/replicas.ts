@@ -1,6 +1,7 @@
 import type { Backend, ClusterState } from './cluster-state.ts';
 import type { Table } from './rows.ts';
 import { SqlError } from './sql-error.ts';
+import type { Statement } from './statement.ts';
 import { countTablets, mainReplicas, total } from './tablets.ts';
 import type { View } from './views.ts';
 import { lags } from './written-tables.ts';
@@ -89,8 +90,10 @@ export function checkReplicas(state: ClusterState): void {
 export const databasesOf = (state: ClusterState): readonly string[] => [
   ...new Set([...definedTables(state).map(({ database }) => database), ...Object.keys(state.databases ?? {})]),
 ];
-const FIRST_DATABASE = 10_001;
-const FIRST_TABLE = 11_001;
+export const FIRST_DATABASE = 10_001;
+export const FIRST_TABLE = 11_001;
+/** The id of the one partition of each table. */
+export const PARTITION = 12_001;
 const FIRST_VIEW = 11_901;
 /** Id, name and number of tables. None of these tables has tablets. */
 const BUILT_IN = [
@@ -171,7 +174,7 @@ const partitionRows = ({ table, replicas }: Defined): Table => ({
   ],
   rows: [
     [
-      ...['12001', table, '2', '2026-12-18 03:56:50', '0', 'NORMAL', '', '', 'id', '3', String(replicas)],
+      ...[String(PARTITION), table, '2', '2026-12-18 03:56:50', '0', 'NORMAL', '', '', 'id', '3', String(replicas)],
       ...['HDD', '9999-12-31 23:59:59', 'NULL', '0B', '0B', 'false', '0', '2', '1', 'TXN_NORMAL', 'true'],
     ],
   ],
@@ -189,15 +192,17 @@ interface Replica {
  */
 export function replicaStatusRows(
   state: ClusterState,
-  { database, table, but }: { readonly database: string; readonly table: string; readonly but: string | null },
+  { database, table, but, only }: Extract<Statement, { readonly kind: 'replicaStatus' }>,
 ): Table {
   const defined = definedTables(state).find(one => one.database === database && one.table === table);
   if (defined?.type !== 'OLAP') throw new SqlError(`Table does not exist or is not OLAP table: ${table}`);
   const written = state.databases?.[database]?.[table];
   const holders = state.backends.filter(be => be.kind === 'backend').map(({ id }) => id);
   const backends = written?.backends ?? (database === STATISTICS ? holders.slice(0, defined.replicas) : []);
-  const there = isMain(defined) ? mainTablets(state) : writtenTablets(state, backends, written?.behind);
-  const tablets = isMain(defined) ? Array.from({ length: total }, (_, at) => 20_000 + at) : [19_999];
+  const tablet = ownTablet(state, defined);
+  const there = isMain(defined) ? mainTablets(state) : writtenTablets(state, tablet, backends, written?.behind);
+  const tablets = isMain(defined) ? Array.from({ length: total }, (_, at) => 20_000 + at) : [tablet];
+  const isWanted = (status: string): boolean => status !== but && status === (only ?? status);
   const missing = tablets.flatMap(tablet => {
     const count = there.filter(one => one.tablet === tablet).length;
     return Array.from({ length: Math.max(0, defined.replicas - count) }, () => missingRow(tablet));
@@ -207,8 +212,37 @@ export function replicaStatusRows(
       ...'TabletId ReplicaId BackendId Version LastFailedVersion LastSuccessVersion CommittedVersion'.split(' '),
       ...'SchemaHash VersionNum IsBad IsSetBadForce State Status'.split(' '),
     ],
-    rows: [...there.filter(({ status }) => status !== but).map(replicaRow), ...(but === 'MISSING' ? [] : missing)],
+    rows: [...there.filter(({ status }) => isWanted(status)).map(replicaRow), ...(isWanted('MISSING') ? missing : [])],
   };
+}
+
+/** Returns the id of the one tablet that each table has, apart from the main one. */
+const ownTablet = (state: ClusterState, { database, table }: Defined): number =>
+  19_000 + definedTables(state).findIndex(one => one.database === database && one.table === table);
+
+interface Tablet {
+  readonly id: number;
+  readonly version: number;
+  readonly isUnhealthy: boolean;
+  readonly replicas: readonly { readonly be: number; readonly behind: number }[];
+}
+
+/** Returns those tablets of a table that SHOW PROC '/statistic' counts. Of the main table, the last ones lack replicas. */
+export function tabletsOf(state: ClusterState, defined: Defined): readonly Tablet[] {
+  const written = state.databases?.[defined.database]?.[defined.table];
+  if (written !== undefined) {
+    const replicas = written.backends.map(be => ({ be, behind: written.behind?.[be] ?? 0 }));
+    return [{ id: ownTablet(state, defined), version: written.rows.length + 1, isUnhealthy: lags(written), replicas }];
+  }
+  if (hasShop ? !isMain(defined) : defined.database !== STATISTICS) return [];
+  const { tablets, unhealthy } = countTablets(state);
+  const all = mainTablets(state);
+  return Array.from({ length: tablets }, (_, at) => ({
+    id: 20_000 + at,
+    version: 2,
+    isUnhealthy: at >= tablets - unhealthy,
+    replicas: all.flatMap(({ tablet, be }) => (tablet === 20_000 + at ? { be, behind: 0 } : [])),
+  }));
 }
 
 function mainTablets({ backends }: ClusterState): readonly Replica[] {
@@ -224,13 +258,14 @@ function mainTablets({ backends }: ClusterState): readonly Replica[] {
 
 const writtenTablets = (
   { backends }: ClusterState,
+  tablet: number,
   ids: readonly number[],
   behind: Readonly<Record<number, number>> = {},
 ): readonly Replica[] =>
   backends
     .filter(({ id }) => ids.includes(id))
     .map(({ id, alive }) => ({
-      tablet: 19_999,
+      tablet,
       be: id,
       status: alive ? (id in behind ? 'VERSION_ERROR' : 'OK') : 'DEAD',
     }));

@@ -6,6 +6,7 @@ import { whoAmI } from './accounts.ts';
 import { alter } from './alter.ts';
 import { backupRows, dropSnapshot, snapshotRows, taskRows } from './backups.ts';
 import { beValueRows, setBeValue } from './be-values.ts';
+import { onBlacklist } from './blacklist.ts';
 import { type ClusterState, emptyState } from './cluster-state.ts';
 import { pushConfig } from './config-push.ts';
 import { checksumRow, columnRows, countRows } from './definition-rows.ts';
@@ -25,6 +26,7 @@ import { reachBackends } from './silence.ts';
 import { analyzing, SqlError } from './sql-error.ts';
 import { parseStatement, type Statement, SyntaxProblem } from './statement.ts';
 import { alterVolumes, clusterSnapshotRows, volumeNames, volumeRows } from './storage-volumes.ts';
+import { tabletFolder, tabletRow } from './tablet-rows.ts';
 import { checkAccess } from './volume-access.ts';
 import { countedRows, databaseNames, replicaRows } from './written-tables.ts';
 
@@ -51,6 +53,10 @@ export interface Session {
 export type Asker = Readonly<Pick<Session, 'user' | 'time_zone' | 'database'>>;
 
 const local: ReadonlySet<Statement['kind']> = new Set([
+  'showBlacklist',
+  'addToBlacklist',
+  'removeFromBlacklist',
+  'showTablet',
   'showConfig',
   'showRestore',
   'select',
@@ -124,6 +130,12 @@ async function answerHere(session: Session, statement: Statement): Promise<Resul
         columns: ['Key', 'AliasNames', 'Value', 'Type', 'IsMutable', 'Comment'],
         rows: fe.config.rows(statement.pattern),
       };
+    case 'showBlacklist':
+    case 'addToBlacklist':
+    case 'removeFromBlacklist':
+      return onBlacklist(fe.replication.state ?? emptyState, statement, ownZone);
+    case 'showTablet':
+      return tabletRow(fe.replication.state ?? emptyState, statement.id);
     case 'showRestore':
       return restoreRows(
         fe.replication.state ?? emptyState,
@@ -334,7 +346,7 @@ function proc({ fe, time_zone }: Pick<Session, 'fe' | 'time_zone'>, path: string
   if (name === 'compute_nodes') return computeNodeRows(state, viewer(fe, time_zone));
   const backend = /^backends\/(.+)$/.exec(name)?.[1];
   if (backend !== undefined) return diskRows(state, backend, processOf(fe));
-  const folder = databaseFolder(state, name);
+  const folder = databaseFolder(state, name) ?? tabletFolder(state, name);
   if (folder !== null) return folder;
   if (name === 'tasks') return taskRows(state);
   if (name === 'statistic') return statisticRows(state);

@@ -3,6 +3,7 @@ import { isAtLeast } from '../process/release.ts';
 import { passwordHash } from '../wire/mysql-packets.ts';
 import { ACCOUNT_RULES } from './accounts.ts';
 import { type BackupQuestion, type BackupStatement, parseBackupStatement } from './backup-statement.ts';
+import type { BlacklistStatement } from './blacklist.ts';
 import { type CatalogStatement, plain, propertiesIn, TABLE } from './catalog-rule.ts';
 import type { Backend } from './cluster-state.ts';
 import { GROUP_RULES } from './resource-groups.ts';
@@ -32,7 +33,10 @@ export type Statement =
       readonly database: string;
       readonly table: string;
       readonly but: string | null;
+      readonly only?: string;
     }
+  | { readonly kind: 'showTablet'; readonly id: number }
+  | BlacklistStatement
   | { readonly kind: 'showConfig'; readonly pattern: string }
   /** `id`: null for all BEs. */
   | { readonly kind: 'beValues'; readonly id: string | null; readonly names: readonly string[] }
@@ -96,8 +100,16 @@ const count = 'SELECT \\d+ AS part, COUNT\\(\\*\\) AS found FROM `[^`]+`\\.`[^`]
 const value = "(?:\\d+|is_role_in_session\\('\\w+'\\)|@@[\\w.]+|(?:version|current_version|now)\\(\\)|sleep\\(\\d+\\))";
 
 type Groups = readonly string[];
+type Rule = readonly [pattern: string, make: (groups: Groups) => Statement, since?: string];
+
+const blacklistRules = (type: Backend['kind'], since = '0'): Rule[] => [
+  [`SHOW ${type} BLACKLIST`, () => ({ kind: 'showBlacklist', type }), since],
+  [`ADD ${type} BLACKLIST (\\d+)`, ([id = '']) => ({ kind: 'addToBlacklist', type, id: Number(id) }), since],
+  [`DELETE ${type} BLACKLIST (\\d+)`, ([id = '']) => ({ kind: 'removeFromBlacklist', type, id: Number(id) }), since],
+];
+
 /** Leaves out groups that did not match: of `"a"` and `'a'`, only one did. */
-const grammar: readonly (readonly [pattern: string, make: (groups: Groups) => Statement, since?: string])[] = [
+const grammar: readonly Rule[] = [
   ['KILL QUERY (\\d+)', ([connection = '']) => ({ kind: 'killQuery', connection: Number(connection) })],
   ['SHOW FRONTENDS', () => ({ kind: 'showFrontends' })],
   ['SHOW BACKENDS', () => ({ kind: 'showBackends' })],
@@ -122,6 +134,13 @@ const grammar: readonly (readonly [pattern: string, make: (groups: Groups) => St
     `SELECT COUNT\\(\\*\\) AS found, SUM\\(CAST\\(xx_hash3_64\\(IFNULL\\(CAST\\(\`id\` AS STRING\\), '~'\\)\\) AS LARGEINT\\)\\) AS hash FROM ${quotedTable}(?: PARTITION \\(\`[^\`]+\`\\))?`,
     ([database = '', table = '']) => ({ kind: 'checksum', database, table }),
   ],
+  ['SHOW TABLET (\\d+)', ([id = '']) => ({ kind: 'showTablet', id: Number(id) })],
+  [
+    `ADMIN SHOW REPLICA STATUS FROM ${quotedTable} WHERE STATUS = ${str}`,
+    ([database = '', table = '', only = '']) => ({ kind: 'replicaStatus', database, table, but: null, only }),
+  ],
+  ...blacklistRules('backend'),
+  ...blacklistRules('compute node', SINCE.computeNodeBlacklist),
   [`SHOW PROC ${str}`, ([path = '']) => ({ kind: 'showProc', path })],
   [
     `ADMIN SHOW REPLICA STATUS FROM \`([^\`]+)\`\\.\`([^\`]+)\`(?: PARTITION \\([^)]+\\))?(?: WHERE STATUS != ${str})?`,

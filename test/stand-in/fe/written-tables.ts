@@ -1,4 +1,5 @@
 import { randomInt } from 'node:crypto';
+import { isBlacklisted } from './blacklist.ts';
 import { type ClusterState, majorityOf, serves } from './cluster-state.ts';
 import type { Table } from './rows.ts';
 import { SqlError } from './sql-error.ts';
@@ -62,9 +63,10 @@ export function alterTables(state: ClusterState, statement: TableStatement): Clu
     case 'insertRow': {
       const { backends, rows, behind = {} } = existing(table, statement.table);
       needsNode(state);
-      if (state.run_mode === 'shared_nothing' && aliveOf(state, backends).length < majorityOf(backends.length))
+      const chosen = aliveOf(state, backends).filter(id => !isBlacklisted(id));
+      if (state.run_mode === 'shared_nothing' && chosen.length < majorityOf(backends.length))
         throw new SqlError('Tablet lost replicas. Check if any backend is down or not. tablet_id: 20001');
-      const away = backends.filter(id => !state.backends.some(be => be.id === id && serves(be)));
+      const away = backends.filter(id => isBlacklisted(id) || !state.backends.some(be => be.id === id && serves(be)));
       const late = backends.filter(id => away.includes(id) || behind[id] !== undefined);
       return having({
         ...table,

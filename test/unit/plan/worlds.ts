@@ -1,5 +1,6 @@
 import type { BeService, ClusterJson, CompiledHost, FeService, ToolService } from '#compiler/contract/cluster-json.ts';
 import { makePlan, unfold } from '#deploy/plan/plan.ts';
+import { afterHeartbeats } from '#deploy/world/after-heartbeats.ts';
 import { freshMachine, freshWorld } from '#deploy/world/fresh-world.ts';
 import { leavingBetween } from '#deploy/world/leaving-between.ts';
 import { convergeAll } from '#deploy/world/situation.ts';
@@ -170,6 +171,10 @@ export function deployed(desired: ClusterJson): World {
   if (problems.length > 0) throw new Error(JSON.stringify(problems));
   return end;
 }
+
+/** The same world as a run sees it that reads the blacklists of the FEs. */
+export const withBlacklists = (desired: ClusterJson, world: World): World =>
+  afterHeartbeats(desired, { ...world, blacklists: {} });
 
 /** The same for a cluster that was declared as `was`: what `desired` no longer names leaves. */
 export const becomes = (desired: ClusterJson, was: ClusterJson, before = deployed(was)): World => {

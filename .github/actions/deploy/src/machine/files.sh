@@ -121,6 +121,17 @@ do_writeDrain() {
   fi
 }
 
+# writeBlacklisted STATE [FE...]: without an FE, removes the file
+do_writeBlacklisted() {
+  file=$1/blacklisted
+  shift
+  if [ $# -eq 0 ]; then
+    rm -f "$file" || die "$file cannot be removed"
+  else
+    printf '%s\n' "$*" | put "$file" || die "$file cannot be written"
+  fi
+}
+
 # record NONCE < text: keeps the record of a run that changed something, and the 49 before it
 do_record() {
   history=$dir/state/history

@@ -246,6 +246,8 @@ look_be() { # NAME STATE COPY COUNT FOLDER...
   fi
   first "$2/draining"
   [ -z "$line" ] || told="${told}drain $line $(date +%s)$line_end"
+  first "$2/blacklisted"
+  [ -z "$line" ] || told="${told}blacklisted $line$line_end"
   service=$1 name=storage left=$4
   shift 4
   while [ "$left" -gt 0 ]; do

@@ -83,6 +83,7 @@ const words: { readonly [Kind in OnMachine['kind']]: Words<Kind> } = {
     stateFolder(host, service),
     ...(tablets === null ? [] : [String(tablets)]),
   ],
+  writeBlacklisted: ({ service, frontends }, host) => [stateFolder(host, service), ...frontends],
   copyMetadata: (operation, host) => [
     ...[feFolder(host, 'meta'), operation.release, operation.expects],
     String(exitSeconds(operation)),

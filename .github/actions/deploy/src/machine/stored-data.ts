@@ -74,12 +74,14 @@ export function beOf(text: string, host: CompiledHost): [ServiceName, BeData] {
   );
   const [, tablets, since, now] = /^drain (\d+) (\d+) (\d+)$/m.exec(text) ?? [];
   const drain = { tablets: Number(tablets), seconds: Math.max(0, Number(now) - Number(since)) };
+  const blacklisted_on = /^blacklisted (.+)$/m.exec(text)?.[1]?.split(' ');
   return [
     name,
     {
       ...{ storage, cluster_id: carried[0] ?? null, member: /^member ?(.*)$/m.exec(text)?.[1] ?? null },
       ...(lost.length === 0 ? {} : { lost }),
       ...(tablets === undefined ? {} : { drain }),
+      ...(blacklisted_on === undefined ? {} : { blacklisted_on }),
     },
   ];
 }

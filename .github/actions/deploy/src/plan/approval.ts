@@ -83,7 +83,19 @@ const key = ({ host, service, action, digest, outage }: ApprovedStep): string =>
  * know. So no approval lists them.
  */
 const ATTENDANT: ReadonlySet<Action> = new Set([
-  ...(['prepare', 'remember', 'track', 'note', 'hold', 'resume', 'image', 'volume', 'copy', 'rename'] as const),
+  ...([
+    'prepare',
+    'remember',
+    'track',
+    'note',
+    'hold',
+    'resume',
+    'image',
+    'volume',
+    'copy',
+    'rename',
+    'readmit',
+  ] as const),
 ]);
 
 const stepsOf = (waves: Waves['waves']): Step[] => waves.flatMap(wave => [...wave.steps]);

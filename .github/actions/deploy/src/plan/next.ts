@@ -1,5 +1,6 @@
 import { refuseDifferent, takeOver } from '../rules/adopt.ts';
 import { awaitBackends, awaitFrontends, awaitRebooted, awaitRegistered, awaitStarted } from '../rules/await.ts';
+import { readmitAfterFailure, readmitBackends } from '../rules/blacklist.ts';
 import { withoutHeldMachines } from '../rules/held-machines.ts';
 import {
   addBackends,
@@ -97,6 +98,7 @@ const CONVERGE: readonly Rule[] = [
   coldStart,
   awaitLeader,
   // Rules that need a leader.
+  readmitBackends,
   setRootPassword,
   setVolume,
   createUser,
@@ -148,7 +150,7 @@ const CONVERGE: readonly Rule[] = [
 /** Each repair command does only its own task, and nothing else that a deploy would do. */
 const ORDERS: Readonly<Record<Intent, readonly Rule[]>> = {
   converge: CONVERGE,
-  restart: [refuseUnsafe, awaitLeader, awaitStarted, restartAgain],
+  restart: [refuseUnsafe, awaitLeader, readmitBackends, awaitStarted, restartAgain],
   register: [
     refuseUnsafe,
     awaitLeader,
@@ -160,9 +162,16 @@ const ORDERS: Readonly<Record<Intent, readonly Rule[]>> = {
   ],
   drop: [refuseUnsafe, awaitLeader, refuseRenamed, dropUndeclared],
   stop: [refuseUnsafe, stopChosen],
-  start: [refuseUnsafe, startFrontendsAsTheyAre, awaitLeaderOfStarted, startBackendsAsTheyAre, awaitStarted],
+  start: [
+    refuseUnsafe,
+    startFrontendsAsTheyAre,
+    awaitLeaderOfStarted,
+    startBackendsAsTheyAre,
+    readmitBackends,
+    awaitStarted,
+  ],
   adopt: [refuseUnsafe, refuseDifferent, prepare, takeOver],
-  rebalance: [awaitLeaderToBalance, bringBalanceBack],
+  rebalance: [awaitLeaderToBalance, bringBalanceBack, readmitAfterFailure],
   reboot: [
     refuseUnsafe,
     refuseReboot,
@@ -170,6 +179,7 @@ const ORDERS: Readonly<Record<Intent, readonly Rule[]>> = {
     startRebootedFrontends,
     awaitLeader,
     startRebootedBackends,
+    readmitBackends,
     awaitStarted,
     awaitRebooted,
     awaitProxies,

@@ -1,10 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
+import { readmitAfter } from '../rules/blacklist.ts';
 import { awaitsMemory } from '../rules/memory.ts';
 import { rollBackends } from '../rules/roll.ts';
 import { isTrial, towardsRelease } from '../rules/upgrade.ts';
 import { afterHeartbeats, withHealth } from '../world/after-heartbeats.ts';
 import { movesOf } from '../world/data-moves.ts';
-import { afterOperation } from '../world/operation.ts';
+import { afterOperation, type Operation } from '../world/operation.ts';
 import { type BeNode, stale, up, type View } from '../world/situation.ts';
 import type { Next } from '../world/step.ts';
 import { type BackendRow, type HostWorld, type Known, known, nodeKey, type World } from '../world/world.ts';
@@ -32,7 +33,7 @@ export function rollout(v: View, first: Decision): Rollout | null {
   if (decisions === null) return null;
   const actions = new Set(decisions.flatMap(({ steps }) => steps.map(step => step.action)));
   // A release change may turn back on the way.
-  if (actions.size > 1) return null;
+  if (actions.size - Number(actions.has('readmit')) > 1) return null;
   const hosts = [v.world.hosts];
   for (const decision of decisions) hosts.push(hostsAfter(decision, v, hosts.at(-1) ?? {}));
   const end = afterHeartbeats(v.desired, { ...v.world, hosts: hosts.at(-1) ?? {} });
@@ -41,6 +42,7 @@ export function rollout(v: View, first: Decision): Rollout | null {
   const waves = decisions.map((decision, index) => {
     const meets = at;
     at = { ...at, hosts: hosts[index + 1] ?? {}, cluster: rowsAfter(decision, v, at, end) };
+    at = statementsOf(decision).reduce((world, statement) => afterOperation(statement, v.desired, world), at);
     return { ...decision, meets };
   });
   return { waves, end };
@@ -54,10 +56,15 @@ function decisionsOver(v: View, differ: readonly BeNode[]): readonly Decision[] 
     if (decision?.kind !== 'wave') return null;
     decisions.push(decision);
     const done = keysOf(decision);
+    const readmission = readmitAfter(decision.steps, left);
+    if (readmission?.kind === 'wave') decisions.push(readmission);
     left = left.filter(node => !done.has(node.key));
   }
   return decisions;
 }
+
+const statementsOf = ({ steps }: Decision): Operation[] =>
+  steps.flatMap(step => step.operations).filter(({ kind }) => kind === 'sql');
 
 const keysOf = ({ steps }: Decision): ReadonlySet<string> =>
   new Set(steps.map(({ host, service }) => nodeKey(host ?? '', service ?? '')));

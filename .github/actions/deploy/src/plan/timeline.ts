@@ -26,6 +26,7 @@ const SECONDS: Readonly<Record<Action, number>> = {
   start: 16,
   set: 1,
   restart: 16,
+  readmit: 0,
   copy: 1,
   move: 30,
   rename: 1,

@@ -6,6 +6,7 @@ import { placesOf } from '../world/place.ts';
 import { firstMemory, type GrowingMemory, type Memory, type Node, type Request, view } from '../world/situation.ts';
 import { type Next, type Step, stepTitle } from '../world/step.ts';
 import type { World } from '../world/world.ts';
+import { leftBlacklisted } from './blacklisted.ts';
 import { back, isUnheardSomewhere, possible, sentence, strike, type Truth } from './fault.ts';
 import { violations } from './invariants.ts';
 import { stateKey } from './state-key.ts';
@@ -137,8 +138,19 @@ function judged(desired: ClusterJson, state: State, decision: Next, request: Req
 const stands = (desired: ClusterJson, { world }: State): boolean =>
   stateKey(desired, { world, away: {} }) === stateKey(desired, { world: afterWait(desired, world), away: {} });
 
+const READMITS: ReadonlySet<Request['intent']> = new Set(['converge', 'restart', 'reboot']);
+
 /** Returns what a run has left undone although it says `done`; null if everything is as requested. */
 function unfinished(desired: ClusterJson, { world, memory, away }: State, request: Request): string | null {
+  if (
+    request.hosts === null &&
+    request.service === null &&
+    READMITS.has(request.intent) &&
+    Object.keys(away).length === 0
+  ) {
+    const out = leftBlacklisted(desired, world);
+    if (out !== null) return `it says that it is done, and ${out} is still blacklisted`;
+  }
   if (request.intent === 'reboot' && Object.keys(away).length === 0) {
     const left = desired.hosts.find(({ address, maintenance }) => {
       const machine = world.hosts[address];

@@ -18,6 +18,7 @@ import {
   nodeKey,
   type World,
 } from '../world/world.ts';
+import { isBlacklisted, newlyBlacklisted, wrongBlacklistChange } from './blacklisted.ts';
 import type { Truth } from './fault.ts';
 import { oldDataInUse, ontoNoDisk, startWithoutData } from './moved-data.ts';
 import { releaseOrderBroken } from './release-order.ts';
@@ -27,7 +28,7 @@ import { wrongSettle } from './settled.ts';
 export function violations(desired: ClusterJson, truth: Truth, steps: readonly Step[]): string[] {
   const taken = desired.allow_outage ? steps.filter(step => step.outage === null) : steps;
   return [
-    ...quorumLost(truth, taken),
+    ...quorumLost(desired, truth, taken),
     ...replicasLost(desired, truth, taken),
     ...computeLost(desired, truth, taken),
     ...joinTogether(desired, truth, steps),
@@ -41,13 +42,13 @@ export function violations(desired: ClusterJson, truth: Truth, steps: readonly S
 
 const operationsOf = (steps: readonly Step[]): Operation[] => steps.flatMap(step => [...step.operations]);
 
-/** Running nodes that these operations stop, even if only for a moment. */
-function stopped({ world }: Truth, operations: readonly Operation[]): Set<string> {
+/** Running nodes that these operations stop or blacklist, even if only for a moment. */
+function stopped(desired: ClusterJson, { world }: Truth, operations: readonly Operation[]): Set<string> {
   return new Set(
     operations.flatMap(operation => {
       if (operation.kind === 'reboot' || operation.kind === 'runCommand') return runningOn(world, operation.host);
       const node = stoppedBy(operation);
-      if (node === null) return [];
+      if (node === null) return newlyBlacklisted(desired, world, operation);
       const { host, service } = node;
       const answer = world.hosts[host];
       const runs =
@@ -87,7 +88,7 @@ const droppedFirst = (operations: readonly Operation[]): ReadonlySet<string> =>
     }),
   );
 
-function quorumLost(truth: Truth, steps: readonly Step[]): string[] {
+function quorumLost(desired: ClusterJson, truth: Truth, steps: readonly Step[]): string[] {
   const { cluster } = truth.world;
   if (!cluster.known) return [];
   const dropped = droppedFirst(operationsOf(steps));
@@ -95,7 +96,7 @@ function quorumLost(truth: Truth, steps: readonly Step[]): string[] {
   const newest = newestHeartbeat(cluster.value.frontends);
   const up = voters.filter(row => row.join && works(truth, nodeKey(row.host, 'starrocks-fe'), row, newest));
   const operations = operationsOf(steps);
-  const stops = stopped(truth, operations);
+  const stops = stopped(desired, truth, operations);
   const left = up.filter(row => !stops.has(nodeKey(row.host, 'starrocks-fe'))).length;
   const needed = majority(voters.length);
   if (left === up.length || up.length < needed || left >= needed) return [];
@@ -138,7 +139,7 @@ function joinTogether(desired: ClusterJson, truth: Truth, steps: readonly Step[]
 function replicasLost(desired: ClusterJson, truth: Truth, steps: readonly Step[]): string[] {
   const { cluster } = truth.world;
   if (!cluster.known) return [];
-  const stops = stopped(truth, operationsOf(steps));
+  const stops = stopped(desired, truth, operationsOf(steps));
   const holding = groupBy(
     cluster.value.backends.filter(row => row.computes !== true && (!row.system_decommissioned || row.tablet_num !== 0)),
     row => row.host,
@@ -154,7 +155,8 @@ function replicasLost(desired: ClusterJson, truth: Truth, steps: readonly Step[]
   const hit = declared.filter(({ key, row }) => stops.has(key) && works(truth, key, row, newest));
   if (hit.length === 0) return [];
   const down = declared.filter(
-    ({ key, row, lacksData }) => !works(truth, key, row, newest) || (lacksData && !stops.has(key)),
+    ({ key, row, lacksData }) =>
+      !works(truth, key, row, newest) || ((lacksData || isBlacklisted(truth.world, row)) && !stops.has(key)),
   ).length;
   const allowed = replicasAway(desired.default_replication_num);
   const locations = new Set(hit.map(({ location }) => location));
@@ -173,12 +175,12 @@ function replicasLost(desired: ClusterJson, truth: Truth, steps: readonly Step[]
 function computeLost(desired: ClusterJson, truth: Truth, steps: readonly Step[]): string[] {
   const { cluster } = truth.world;
   if (!cluster.known || desired.shared_data === undefined) return [];
-  const stops = stopped(truth, operationsOf(steps));
+  const stops = stopped(desired, truth, operationsOf(steps));
   const newest = newestHeartbeat(cluster.value.backends);
   const working = placesOf(desired.hosts).backends.filter(({ key, host, service }) => {
     const port = service.ports.heartbeat_service_port;
     const row = cluster.value.backends.find(one => isAt(one, { host: host.address, port }));
-    return row?.computes === true && works(truth, key, row, newest);
+    return row?.computes === true && works(truth, key, row, newest) && !isBlacklisted(truth.world, row);
   });
   return working.length > 0 && working.every(({ key }) => stops.has(key)) ? ['no compute node is left'] : [];
 }
@@ -189,6 +191,7 @@ function alongTheStep(desired: ClusterJson, truth: Truth, step: Step): string[] 
   return step.operations.flatMap((operation, at) => {
     const wrong = [
       ...(operation.kind === 'settle' ? wrongSettle(desired, world, operation, step.operations.slice(0, at)) : []),
+      ...wrongBlacklistChange(desired, world, operation),
       ...wrongOperation(desired, { ...truth, world }, operation),
       ...(operation.kind === 'sql' ? wrongStatement(desired, { ...truth, world }, operation, step) : []),
       ...joinCutOff(desired, truth, operation),

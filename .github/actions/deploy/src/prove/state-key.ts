@@ -12,11 +12,12 @@ export function stateKey(desired: ClusterJson, { world, away }: Truth): string {
   const frontends = new Map(rows?.frontends.map(row => [row.host, row]));
   const feNewest = newestHeartbeat(rows?.frontends ?? []);
   const beNewest = newestHeartbeat(rows?.backends ?? []);
+  const listedBy = blacklistTexts(world);
   const backends = new Map<string, string>();
   for (const row of rows?.backends ?? [])
     backends.set(
       row.host,
-      `${backends.get(row.host) ?? ''}${textOf(row, backendText)}${Number(isUnheard(row, beNewest))},`,
+      `${backends.get(row.host) ?? ''}${textOf(row, backendText)}${Number(isUnheard(row, beNewest))}${listedBy.get(row.id) ?? ''},`,
     );
   const named: string[] = [];
   const folded: string[] = [];
@@ -47,6 +48,17 @@ export function stateKey(desired: ClusterJson, { world, away }: Truth): string {
     if (isStrange) named.push(`${address}${frontends.has(address)}${backends.get(address)}`);
   }
   return `${rows === null ? 'none' : clusterText(rows)}/${named.join('/')}/${folded.sort().join('/')}`;
+}
+
+/** By BackendId: the FEs that have it on their blacklist. */
+function blacklistTexts({ blacklists = {} }: Truth['world']): ReadonlyMap<string, string> {
+  const found = new Map<string, string>();
+  for (const frontend of Object.keys(blacklists).sort()) {
+    const list = blacklists[frontend];
+    for (const { id, automatic } of list?.known === true ? list.value : [])
+      found.set(id, `${found.get(id) ?? ''} ${frontend}${Number(automatic)}`);
+  }
+  return found;
 }
 
 const clusterText = ({ leader, root_open, user_missing, unhealthy_tablets, volume }: ClusterRows): string =>
@@ -88,7 +100,10 @@ const machineText = ({ containers, fe, be, staged, copies = [], files, images, d
       )
       .join(','),
     `${fe.meta[0]}${fe.name}${fe.role}${Number(fe.state.member !== null)}${Number(fe.state.joining)}${Number(fe.state.founding)}${Number(fe.state.refused)}${fe.state.peers}${fe.image}${fe.state.switches === null ? '' : Object.values(fe.state.switches)}${Number(fe.state.reads_newer === true)}`,
-    Object.values(be).map(data => `${data?.storage[0]}${Number(data?.member !== null)}${data?.lost?.length ?? ''}`),
+    Object.values(be).map(
+      data =>
+        `${data?.storage[0]}${Number(data?.member !== null)}${data?.lost?.length ?? ''}${data?.blacklisted_on ?? ''}`,
+    ),
     staged.join(','),
     copies.map(({ path, state }) => `${path}${state}`).join(','),
     Object.values(images).filter(image => image !== null).length,

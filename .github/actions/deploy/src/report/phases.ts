@@ -25,7 +25,7 @@ export interface Phase {
 }
 
 /** These steps take nothing down and belong to every phase, so they are not shown. */
-const SILENT: ReadonlySet<Action> = new Set(['prepare', 'remember', 'track']);
+const SILENT: ReadonlySet<Action> = new Set(['prepare', 'remember', 'track', 'readmit']);
 /** These steps only support the phase before or after them. */
 const BOOKKEEPING: ReadonlySet<Action> = new Set(['note', 'hold', 'resume', 'image', 'copy', 'rename']);
 

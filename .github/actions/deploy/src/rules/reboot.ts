@@ -19,6 +19,7 @@ import {
   type View,
 } from '../world/situation.ts';
 import type { Next, Step } from '../world/step.ts';
+import { takeOut } from './blacklist.ts';
 import { dataMissing } from './lost-disks.ts';
 import { dataOn, OUTAGE_HINT, outageOfVoter } from './outage.ts';
 import { startStep } from './repair.ts';
@@ -188,12 +189,15 @@ export function rebootNext(v: View): Next | null {
     return wave('run your command', [machineStep(address, 'command', before, [operation], gates)]);
   }
   const running = backends.filter(keptRunning);
+  const stopFrontend = frontend !== undefined && keptRunning(frontend) ? gracefully(v, frontend, [stop(frontend)]) : [];
+  const stopBackends = running.map(stop);
   const operations: Step['operations'] = [
     // systemd would refuse the reboot, and the nodes would have stopped for nothing.
     { kind: 'awaitInhibitors', host: address },
-    // The FE goes first, because its last queries need the BEs.
-    ...(frontend !== undefined && keptRunning(frontend) ? gracefully(v, frontend, [stop(frontend)]) : []),
-    ...running.map(stop),
+    // The FE goes first, because its last queries need the BEs. But a BE waits for a heartbeat, which needs a leader.
+    ...(outages.length > 0
+      ? [...stopBackends, ...stopFrontend]
+      : [...running.flatMap(node => takeOut(v, node)), ...stopFrontend, ...stopBackends]),
     {
       kind: 'reboot',
       host: address,

@@ -3,8 +3,19 @@ import type { Gate } from '../world/gates.ts';
 import { computeAway, holds, majority, replicasAway } from '../world/gates.ts';
 import { gracefully } from '../world/graceful-exit.ts';
 import type { BeNode, FeNode, Node, View } from '../world/situation.ts';
-import { computing, down, drainedEmpty, members, reachable, roleDiffers, stale, up } from '../world/situation.ts';
+import {
+  blacklistedBackends,
+  computing,
+  down,
+  drainedEmpty,
+  members,
+  reachable,
+  roleDiffers,
+  stale,
+  up,
+} from '../world/situation.ts';
 import type { Next } from '../world/step.ts';
+import { afterTakingOut } from './blacklist.ts';
 import { awaitDrains, drainBackends, removeBackends, untilEmpty } from './leave.ts';
 import { awaitsMemory } from './memory.ts';
 import { heldByOutage, outageOf, withOutage } from './outage.ts';
@@ -62,8 +73,9 @@ export function restartAgain(v: View): Next | null {
   return rollBackends(v, v.backends.filter(due), asItIs) ?? rollFrontends(v, v.frontends.filter(due), asItIs);
 }
 
-/** Down nodes first, then unhealthy ones; otherwise the health gate makes a node wait for itself. */
-const sick = (v: View, node: Node): number => (down(node) ? 2 : up(node, v.memory) ? 0 : 1);
+/** Down nodes first, then unhealthy or blacklisted ones; otherwise the health gate makes a node wait for itself. */
+const sick = (v: View, node: Node): number =>
+  down(node) ? 2 : up(node, v.memory) && blacklistedBackends(v).every(one => one !== node) ? 0 : 1;
 
 /** Restarts BEs, then compute nodes. */
 export function rollBackends(v: View, differ: readonly BeNode[], roll: Roll): Next | null {
@@ -87,7 +99,7 @@ function rollComputing(v: View, differ: readonly BeNode[], roll: Roll): Next | n
   if (reason !== null) return noneYet(v, firstly(first, differ), node => holds(gateOf([node]), v) ?? reason);
   return wave(
     'restart compute nodes',
-    nodes.map(node => restartStep(node, roll, [gate], null)),
+    nodes.map(node => afterTakingOut(v, node, restartStep(node, roll, [gate], null))),
   );
 }
 
@@ -118,7 +130,7 @@ function rollStoring(v: View, differ: readonly BeNode[], roll: Roll): Next | nul
   if (reason === null)
     return wave(
       'restart BEs',
-      together.map(node => restartStep(node, roll, [gate], null)),
+      together.map(node => afterTakingOut(v, node, restartStep(node, roll, [gate], null))),
     );
   return (
     untilEmpty(v, drainsUnseen(v)) ?? noneYet(v, firstly(first, differ), node => holds(gateOf([node]), v) ?? reason)

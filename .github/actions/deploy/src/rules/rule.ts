@@ -2,12 +2,21 @@ import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.
 import { reasonsToRestart } from '#compiler/emit/next-restart.ts';
 import { renderSize } from '#compiler/rules/size.ts';
 import type { Problem } from '../error.ts';
+import { blacklistings, unreadBlacklists } from '../world/blacklists.ts';
 import { type DataMove, movesOf } from '../world/data-moves.ts';
 import type { Gate } from '../world/gates.ts';
 import { gatesOf, type Operation, statementOn } from '../world/operation.ts';
 import { leftBehind } from '../world/place.ts';
 import type { BeNode, FeNode, Node, View } from '../world/situation.ts';
-import { computing, missesData, running, staleFiles, unhealthyBefore, up } from '../world/situation.ts';
+import {
+  blacklistedBackends,
+  computing,
+  missesData,
+  running,
+  staleFiles,
+  unhealthyBefore,
+  up,
+} from '../world/situation.ts';
 import type { Next, Postponed, Step } from '../world/step.ts';
 import type { Container, MemoryChange } from '../world/world.ts';
 
@@ -157,8 +166,8 @@ export function notYet(v: View, node: Node, reason: string, limit: number, what 
     other =>
       other.machine !== null && running(other) && other.row !== null && !up(other, v.memory) && !missesData(other),
   );
-  const tablets_left = (v.rows?.unhealthy_tablets ?? 0) - unhealthyBefore(v);
-  if (recovering.length > 0 || tablets_left > 0) {
+  const tablets_left = isKeptOut(v) ? 0 : (v.rows?.unhealthy_tablets ?? 0) - unhealthyBefore(v);
+  if (recovering.length > 0 || tablets_left > 0 || blacklistsSettle(v)) {
     return {
       kind: 'wait',
       reason: `${node.key} may be ${what}`,
@@ -170,6 +179,19 @@ export function notYet(v: View, node: Node, reason: string, limit: number, what 
   }
   return later([notNow(node, reason, what)]);
 }
+
+/** A BE that works and stays blacklisted misses every new write, so no wait makes its tablets healthy. */
+const isKeptOut = (v: View): boolean =>
+  blacklistedBackends(v).some(
+    node => up(node, v.memory) && blacklistings(v.world, node).some(({ by }) => by !== 'starrocks'),
+  );
+
+/** Whether an FE has yet to show its blacklist, or to remove an entry of its own for a BE that works. */
+const blacklistsSettle = (v: View): boolean =>
+  unreadBlacklists(v.world).length > 0 ||
+  blacklistedBackends(v).some(
+    node => up(node, v.memory) && blacklistings(v.world, node).some(({ by }) => by === 'starrocks'),
+  );
 
 /** The same for several nodes, if the first one of them needs the least. */
 export function notYetAny<N extends Node>(

@@ -1,4 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { plural } from '#compiler/diagnostics/counted.ts';
+import { BE_STOP_SECONDS } from '#compiler/emit/stop-time.ts';
 import type { Plan } from '../plan/plan.ts';
 import { firstMemory, type Request, type View, view } from '../world/situation.ts';
 import type { Step } from '../world/step.ts';
@@ -11,6 +13,7 @@ import type { Machines } from './fleet.ts';
 import { oldData } from './old-data.ts';
 import { type Clients, playClients } from './play-clients.ts';
 import type { RunOptions } from './run-state.ts';
+import { TabletWatch } from './tablet-watch.ts';
 
 interface Applied extends Convergence {
   readonly waiting: NonNullable<Convergence['waiting']>;
@@ -28,27 +31,50 @@ export async function apply(
   const { approved, onProgress, signal, request } = options;
   const { cluster } = options.desired;
   onProgress({ host: null, service: null, doing: null });
+  const { timeouts, interrupt_jobs: mayInterrupt = true } = cluster;
+  const { live } = machines;
+  const tablets = new TabletWatch({
+    tablets: leader => live.unhealthyTablets(leader),
+    cloneError: leader => live.cloneError(leader),
+    limitMs: timeouts.be_ready * 1000,
+    onProgress,
+  });
   const start = await awaitRepairs(view({ desired: cluster, world, request, memory: firstMemory(world) }), {
-    ...{ onProgress, signal, steps: waves.flatMap(wave => wave.steps) },
+    onProgress,
+    signal,
+    tablets,
+    steps: waves.flatMap(wave => wave.steps),
     observe: before => machines.observe(before, { machines: [], answers: 'all' }),
   });
   const { fleet, before } = playClients(options, machines, clients, start);
-  const ask = (leader: string) => machines.live.runningJobs(leader);
-  const { timeouts, interrupt_jobs: mayInterrupt = true } = cluster;
+  const ask = (leader: string) => live.runningJobs(leader);
   const jobs = new JobWaits({ ask, onProgress, signal, limitMs: timeouts.jobs * 1000, mayInterrupt });
-  const awaits = async (steps: readonly Step[], v: View) => (await jobs.before(steps, v)) || (await before(steps));
-  const done = await converge(cluster, fleet, start, request, { approved, onProgress, signal, awaits });
-  const notes = [...jobs.notes, ...samePassword(cluster, done.records), ...oldData(done.records)];
+  const awaits = async (steps: readonly Step[], v: View) =>
+    (await jobs.before(steps, v)) || (await tablets.before(steps, v)) || (await before(steps));
+  const done = await converge(cluster, fleet, start, request, { approved, onProgress, signal, awaits, tablets });
+  const notes = [
+    ...jobs.notes,
+    ...overdueLoads(live.loadWaits.overdue),
+    ...samePassword(cluster, done.records),
+    ...oldData(done.records),
+  ];
   return { ...done, waiting: done.waiting ?? waiting, notes };
 }
 
-/** An upgrade that stops halfway must not leave tablets that StarRocks neither repairs nor balances. */
+const overdueLoads = (count: number): string[] =>
+  count === 0
+    ? []
+    : [
+        `The run waited ${BE_STOP_SECONDS} s for ${plural(count, 'load')}, and went on before the end. A load may have failed with its BE.`,
+      ];
+
+/** A run that stops halfway must leave neither tablets that StarRocks does not repair or balance, nor a blacklisted BE. */
 export async function rebalance(
   { desired, onProgress, signal }: RunOptions,
   machines: Machines,
   start: World,
 ): Promise<Pick<Convergence, 'world' | 'records' | 'problems'>> {
-  const request: Request = { hosts: null, service: null, intent: 'rebalance' };
+  const request: Request = { hosts: machines.locked, service: null, intent: 'rebalance' };
   const policy = { approved: null, onProgress, signal };
   const { world, records, problems } = await converge(desired.cluster, machines, start, request, policy);
   return { world, records, problems };

@@ -6,7 +6,7 @@ import { type Step, stoppedNodes } from '../world/step.ts';
 import type { World } from '../world/world.ts';
 import type { RunPolicy } from './contract.ts';
 
-interface Options extends Pick<RunPolicy, 'onProgress' | 'signal'> {
+interface Options extends Pick<RunPolicy, 'onProgress' | 'signal' | 'tablets'> {
   readonly steps: readonly Step[];
   readonly observe: (before: World) => Promise<World>;
   /** How long StarRocks may repair no tablet before the others count as permanently unhealthy. */
@@ -19,7 +19,7 @@ interface Options extends Pick<RunPolicy, 'onProgress' | 'signal'> {
  * this run would take the tablets that still lack a replica for permanently unhealthy. Returns the world after the wait.
  */
 export async function awaitRepairs(v: View, options: Options): Promise<World> {
-  const { steps, observe, onProgress, signal, patienceMs = 60_000, pollMs = 2000 } = options;
+  const { steps, observe, onProgress, signal, tablets, patienceMs = 60_000, pollMs = 2000 } = options;
   const stops = stoppedNodes(steps.flatMap(step => step.operations));
   if (!v.backends.some(node => stops.has(node.key) && !computing(node))) return v.world;
   let { world } = v;
@@ -27,7 +27,12 @@ export async function awaitRepairs(v: View, options: Options): Promise<World> {
   // Loads make tablets unhealthy for a moment, so the number goes up and down.
   let fewest = left;
   for (let since = performance.now(); left > 0 && performance.now() - since < patienceMs && !signal.aborted; ) {
-    onProgress({ host: null, service: null, doing: `waiting while StarRocks repairs ${plural(left, 'tablet')}` });
+    const lag = (await tablets?.describe(v)) ?? '';
+    onProgress({
+      host: null,
+      service: null,
+      doing: `waiting while StarRocks repairs ${plural(left, 'tablet')}${lag && `: ${lag}`}`,
+    });
     await sleep(pollMs);
     world = await observe(world);
     left = repairable(view({ ...v, world, memory: firstMemory(world) }));

@@ -55,4 +55,9 @@ export interface RunPolicy {
   readonly signal: AbortSignal;
   /** Waits for work that these steps would disturb. Returns whether it has waited, or why the steps may not begin. */
   readonly awaits?: (steps: readonly Step[], v: View) => Promise<boolean | Problem>;
+  /** Tells more about unhealthy tablets than their number. */
+  readonly tablets?: {
+    describe(v: View): Promise<string>;
+    explain(problem: Problem, v: View): Promise<Problem>;
+  };
 }

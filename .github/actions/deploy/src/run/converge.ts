@@ -105,6 +105,12 @@ class Rounds {
 
   async #wait(decision: Wait, v: View): Promise<Convergence | null> {
     const { onProgress, signal } = this.#policy;
+    // While a BE is away, all its tablets are unhealthy, and the wait is for the BE.
+    const tablets =
+      decision.tablets_left !== undefined && decision.hosts.length === 0 && !signal.aborted
+        ? this.#policy.tablets
+        : undefined;
+    const lag = (await tablets?.describe(v)) ?? '';
     const over = signal.aborted
       ? cancelledBefore(`this was confirmed: ${decision.reason}`)
       : this.#waits.over(decision);
@@ -113,14 +119,14 @@ class Rounds {
       if (decision.optional) return this.#spare([decision.reason]);
     }
     if (over !== null) {
-      const whole = explained(this.#fleet, over, waitedFor(decision, v), v);
+      const whole = tablets?.explain(over, v) ?? explained(this.#fleet, over, waitedFor(decision, v), v);
       return this.#ended([(await this.#grace.within(GRACE_MS.observe, whole)) ?? over]);
     }
     const loop = decision.days
       ? null
       : await this.#loops.found(this.#fleet, waitedFor(decision, v), decision.limit_seconds);
     if (loop !== null) return this.#ended([await explained(this.#fleet, loop.problem, [loop.node], v)]);
-    const waiting = { service: decision.service, doing: `waiting until ${decision.reason}` };
+    const waiting = { service: decision.service, doing: `waiting until ${decision.reason}${lag && `: ${lag}`}` };
     // A wait for the cluster as a whole names no machine.
     for (const host of decision.hosts.length > 0 ? decision.hosts : [null]) onProgress({ host, ...waiting });
     this.#repeats.waited();

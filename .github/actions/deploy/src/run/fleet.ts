@@ -9,6 +9,7 @@ import type { ConnectOptions } from '../ssh/connect.ts';
 import { hasMovedPort, LiveCluster } from '../starrocks/live-cluster.ts';
 import { accountOf } from '../starrocks/login.ts';
 import { volumeSettings } from '../starrocks/storage-volume.ts';
+import { changesByItself } from '../world/blacklists.ts';
 import type { Operation } from '../world/operation.ts';
 import { placesOf } from '../world/place.ts';
 import type { Statement } from '../world/sql-operations.ts';
@@ -122,13 +123,12 @@ export class Machines implements Fleet {
       this.live.answers(moved, settled, cluster),
       this.live.keepalivedAnswers(asked, hosts),
     ]);
-    return {
-      ...before,
-      hosts,
-      cluster,
-      answers: { ...before.answers, ...answers, ...late, ...moving },
-      switches: cluster.known ? await this.live.switches(hosts) : {},
-    };
+    const world = { ...before, hosts, cluster, answers: { ...before.answers, ...answers, ...late, ...moving } };
+    const [switches, blacklists] = await Promise.all([
+      cluster.known ? this.live.switches(hosts) : {},
+      cluster.known && (of === 'all' || changesByItself(before)) ? this.live.blacklists(world) : {},
+    ]);
+    return { ...world, switches, ...blacklists };
   }
 
   /** The address of clients leaves one machine for another, so a look at one of them is a look at all that were reached. */
@@ -140,14 +140,14 @@ export class Machines implements Fleet {
   }
 
   async run(operation: Operation, then: 'more' | 'observe', told?: (progress: string) => void): Promise<void> {
-    if (operation.kind === 'sql') return this.#apply(operation.statement);
+    if (operation.kind === 'sql') return this.#apply(operation.statement, told);
     if (operation.kind === 'tryVolume') return this.live.tryVolume(this.connections.wayTo(operation.host));
     return this.#sessions.run(operation, then, told);
   }
 
-  async #apply(statement: Statement): Promise<void> {
+  async #apply(statement: Statement, told?: (progress: string) => void): Promise<void> {
     try {
-      await this.live.apply(statement);
+      await this.live.apply(statement, told);
     } catch (error) {
       // Without this, each further run would try the same in vain.
       if (statement.kind === 'setSettings' && error instanceof DeployError && error.problem.code === 'E_SETTING') {

@@ -6,8 +6,8 @@ import { settingsToChange } from '../repository/settings-to-change.ts';
 import { movesOf } from '../world/data-moves.ts';
 import { hasMoved } from '../world/moved-machines.ts';
 import { servicesOf } from '../world/place.ts';
-import { lookAt } from '../world/situation.ts';
-import type { World } from '../world/world.ts';
+import { computing, lookAt, stale } from '../world/situation.ts';
+import { unknown, type World } from '../world/world.ts';
 import { cameBack, UNSEEN } from './came-back.ts';
 import type { Machines } from './fleet.ts';
 import type { RunOptions } from './run-state.ts';
@@ -23,17 +23,18 @@ export async function withLeaving(
 ): Promise<{ readonly world: World; readonly notes: readonly string[] }> {
   const { desired, generated } = options;
   const { cluster } = desired;
-  const [known, back, old_locations, one_way, thin] = await Promise.all([
+  const [known, back, old_locations, one_way, thin, low] = await Promise.all([
     leavingHosts(generated, cluster, seen),
     cameBack(options, seen),
     oldLocations(generated, cluster, seen),
     oneWay(generated, cluster, seen, names => machines.live.beSettings(names)),
     singleReplicas(cluster, machines, seen),
+    lowReplicas(options, machines, seen),
   ]);
   const returned = back.filter(({ address }) => known.every(host => host.address !== address));
   const leaving = [...known, ...returned];
   const world = await machines.follow(
-    { ...seen, ...settingsToChange(desired, seen), old_locations, one_way, ...thin },
+    { ...seen, ...settingsToChange(desired, seen), old_locations, one_way, ...thin, ...low },
     leaving,
   );
   const notes = world.leaving.flatMap(host => {
@@ -57,6 +58,21 @@ async function singleReplicas(
   const moves = lookAt(desired, seen).backends.some(({ service, machine }) => movesOf(service, machine).length > 0);
   const thin = moves && !desired.allow_outage && isLed(seen) ? await machines.live.thinTables(seen) : null;
   return thin?.known === true ? { single_replica_tables: thin.value.one_replica } : {};
+}
+
+/** This question is about every table too, so it is asked only if a BE with tablets may have to stop. */
+async function lowReplicas(
+  { desired, request }: RunOptions,
+  machines: Machines,
+  seen: World,
+): Promise<Pick<World, 'low_replica_tables'>> {
+  const { rows, backends } = lookAt(desired.cluster, seen);
+  const stopsAny = request.intent === 'restart' || request.intent === 'reboot';
+  if (!backends.some(node => !computing(node) && (stopsAny || stale(node)))) return {};
+  return {
+    low_replica_tables:
+      rows === null ? unknown('no leader answered when the run began') : await machines.live.lowReplicaTables(rows),
+  };
 }
 
 const removal = (host: CompiledHost): string =>

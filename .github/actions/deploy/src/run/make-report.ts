@@ -208,11 +208,19 @@ function hostReports(options: Asked, machines: Pick<Machines, 'unreached'>, stat
     if (undone.length > 0 && cause !== undefined) {
       return reported('not-reached', `because of ${cause.host ?? 'the cluster'}: ${firstLine(cause.message)}`);
     }
-    if (steps.length > 0) return reported('applied', steps.map(one => one.step.action).join(', '));
-    if (mine.length > 0) return reported('planned', mine.map(step => step.action).join(', '));
+    if (steps.length > 0) return reported('applied', actionsOf(steps.map(one => one.step)));
+    if (mine.length > 0) return reported('planned', actionsOf(mine));
     const later = state.waiting.find(one => one.host === address);
     return reported('unchanged', later === undefined ? '' : `something is left for later: ${firstLine(later.message)}`);
   });
+}
+
+/** The end of a blacklisting is part of a restart, and worth naming only by itself. */
+function actionsOf(steps: readonly Step[]): string {
+  const actions = steps.map(({ action }) => action);
+  return (actions.some(action => action !== 'readmit') ? actions.filter(action => action !== 'readmit') : actions).join(
+    ', ',
+  );
 }
 
 const firstLine = (text: string): string => (text.split('\n')[0] ?? '').replace(/\.$/, '');

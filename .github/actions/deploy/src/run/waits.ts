@@ -28,7 +28,7 @@ export class Waits {
       step: 'wait',
       message: `Timed out after ${limit_seconds} s waiting until ${reason}${left > 0 ? `: ${left} tablets are unhealthy` : ''}.`,
       hint: onlyTablets
-        ? "StarRocks has repaired none of them in that time. Find the cause with `SHOW PROC '/statistic'` and `ADMIN SHOW REPLICA STATUS`, then deploy again."
+        ? "Their number has not fallen in that time. Find the cause with `SHOW PROC '/statistic'` and `ADMIN SHOW REPLICA STATUS`, then deploy again."
         : FIND_THE_CAUSE,
     };
   }

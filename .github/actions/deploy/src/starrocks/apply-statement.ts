@@ -1,7 +1,7 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import { DeployError } from '../error.ts';
 import { operationText } from '../world/operation.ts';
-import type { Statement } from '../world/sql-operations.ts';
+import type { BlacklistStatement, Statement } from '../world/sql-operations.ts';
 import { isAt, sameSwitches } from '../world/world.ts';
 import type { Sql } from './client.ts';
 import { type Login, login, type SqlAccess, setPassword } from './login.ts';
@@ -15,8 +15,8 @@ import { readVolume, writeVolume } from './storage-volume.ts';
 import { readSwitches } from './switches.ts';
 import type { Fault } from './texts.ts';
 
-/** `setLive` carries out the other one. */
-type Lasting = Exclude<Statement, { readonly kind: 'setSettings' }>;
+/** The others change only the memory of single nodes, or nothing. */
+type Lasting = Exclude<Statement, { readonly kind: 'setSettings' | 'awaitLoads' } | BlacklistStatement>;
 
 /** A leader hands over within 3 s (measured by StarRocks' developers). */
 const handOver: Patience = { limitMs: 15_000, pauseMs: 500 };

@@ -150,15 +150,20 @@ export async function probe(
   }
 }
 
-/** Asks one FE in a session of its own. Returns null if the FE does not answer everything within the limit. */
-export const askFe = <T>(
+/** Asks one FE in a session of its own. @throws also if the FE does not answer everything within the limit */
+export const inFeSession = <T>(
   ask: Ask,
   { query_port, ...options }: FeOptions,
   work: (sql: Sql) => Promise<T>,
-): Promise<T | null> =>
-  bounded(ask, query_port, options, async connect => work((await login({ connect, ...options })).sql)).catch(
-    () => null,
-  );
+): Promise<T> => bounded(ask, query_port, options, async connect => work((await login({ connect, ...options })).sql));
+
+/** The same, but returns null instead of an error. */
+export const askFe = <T>(ask: Ask, options: FeOptions, work: (sql: Sql) => Promise<T>): Promise<T | null> =>
+  inFeSession(ask, options, work).catch(() => null);
+
+/** The same, but returns the reason instead of an error. */
+export const observeFe = <T>(ask: Ask, options: FeOptions, work: (sql: Sql) => Promise<T>): Promise<Known<T>> =>
+  inFeSession(ask, options, work).then(known, error => unknown(clause(error)));
 
 /** The SSH connection itself failed, so the state of the node is unknown. */
 class NoWay extends Error {}

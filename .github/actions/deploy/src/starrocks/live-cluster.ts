@@ -1,14 +1,17 @@
 import { isName } from '#compiler/contract/address.ts';
 import type { BeService, ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { SINCE } from '#compiler/releases/release-table.ts';
 import { DeployError } from '../error.ts';
 import { Semaphore } from '../semaphore.ts';
 import { closedPort } from '../ssh/closed-port.ts';
+import { runsAtLeast } from '../world/graceful-exit.ts';
 import { isOurs, movingAddress } from '../world/moving-address.ts';
 import { isTool, placesOf, servicesOf } from '../world/place.ts';
 import { asDeclared, asRegistered } from '../world/registered.ts';
-import { holders, lookAt } from '../world/situation.ts';
-import type { Statement } from '../world/sql-operations.ts';
+import { holders, lookAt, members } from '../world/situation.ts';
+import type { BlacklistStatement, Statement } from '../world/sql-operations.ts';
 import { otherCluster } from '../world/strangers.ts';
+import type { UnhealthyTablet } from '../world/unhealthy-tablets.ts';
 import {
   type ClusterRows,
   doesAnswer,
@@ -24,16 +27,21 @@ import {
 } from '../world/world.ts';
 import { applyStatement, handLeadershipOver } from './apply-statement.ts';
 import { observeBeSettings } from './be-settings.ts';
+import { type BlacklistKind, changeBlacklist, observeBlacklist } from './blacklist.ts';
+import type { Sql } from './client.ts';
 import type { ThinTables } from './cluster-seen.ts';
-import { type Ask, askFe, type FeOptions, observeCluster, probe } from './cluster-state.ts';
+import { type Ask, askFe, type FeOptions, observeCluster, observeFe, probe } from './cluster-state.ts';
 import type { Account, SqlAccess } from './login.ts';
+import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { observeRunningJobs, type RunningJobs } from './running-jobs.ts';
+import { LoadWaits, readLoads } from './running-loads.ts';
 import { observeScarceTablets } from './scarce-tablets.ts';
 import { setLive } from './set-live.ts';
 import type { VolumeSettings } from './storage-volume.ts';
 import { readSwitches } from './switches.ts';
-import { observeThinTables } from './thin-tables.ts';
+import { observeLowReplicaTables, observeThinTables } from './thin-tables.ts';
 import { tryStorage } from './try-storage.ts';
+import { readCloneError, readUnhealthyTablets } from './unhealthy-tablets.ts';
 import { observeWideTables } from './wide-tables.ts';
 
 /** How a run reaches the nodes of the cluster. */
@@ -61,6 +69,7 @@ export class LiveCluster {
   #wide: readonly WideTable[] | null = null;
   /** Addresses of names in the cluster's rows; null for a name that could not be resolved. */
   readonly #names = new Map<string, string | null>();
+  readonly loadWaits = new LoadWaits();
 
   constructor(desired: ClusterJson, ways: Ways, account: Account, volume: VolumeSettings | undefined) {
     this.#desired = desired;
@@ -151,7 +160,9 @@ export class LiveCluster {
     );
     if (leaves) this.#wide ??= await observeWideTables(ask, stay.length, this.#options);
     const wide = leaves && this.#wide !== null && { wide_tables: this.#wide };
-    return known({ ...cluster.value, ...scarce, ...wide });
+    const drains = backends.some(row => row.system_decommissioned && row.tablet_num > 0);
+    const clone_error = drains ? await this.cloneError(ask.address) : null;
+    return known({ ...cluster.value, ...scarce, ...wide, ...(clone_error !== null && { clone_error }) });
   }
 
   /** Asks each node on these machines whether it answers. */
@@ -228,8 +239,55 @@ export class LiveCluster {
 
   /** Counts the jobs of StarRocks that run now; none if the leader does not answer. */
   async runningJobs(leader: string): Promise<RunningJobs> {
-    const ask = this.frontends().find(({ address }) => address === leader);
+    const ask = this.#ways.ask(leader);
     return ask === undefined ? new Map() : observeRunningJobs(ask, this.#options);
+  }
+
+  /** Reads the blacklist of every FE that answers. */
+  async blacklists(world: World): Promise<Pick<World, 'blacklists' | 'blacklist_denied'>> {
+    const v = lookAt(this.#desired, world);
+    const computes = v.rows?.backends.some(row => row.computes === true) === true;
+    const answering = members(v).filter(node => node.answers === true);
+    const lists = await Promise.all(
+      answering.map(async node => {
+        const { address } = node.host;
+        const ask = this.#ways.ask(address);
+        const kinds: BlacklistKind[] =
+          computes && runsAtLeast(node, SINCE.computeNodeBlacklist) ? ['be', 'cn'] : ['be'];
+        return [
+          address,
+          ask === undefined ? unknown('not reached') : await observeBlacklist(ask, kinds, this.#options),
+        ] as const;
+      }),
+    );
+    const read = lists.flatMap(([address, list]) => (list === 'denied' ? [] : [[address, list] as const]));
+    return { blacklists: Object.fromEntries(read), ...(read.length < lists.length && { blacklist_denied: true }) };
+  }
+
+  /** Finds the tables with one or two replicas, whoever the user is. */
+  async lowReplicaTables({ asked }: ClusterRows): Promise<Known<readonly string[]>> {
+    const ask = this.#ways.ask(asked);
+    return ask === undefined ? unknown('no FE answers') : observeLowReplicaTables(ask, this.#options);
+  }
+
+  unhealthyTablets(leader: string): Promise<Known<readonly UnhealthyTablet[]>> {
+    return this.#askLeader(leader, readUnhealthyTablets);
+  }
+
+  /** Returns why StarRocks does not copy tablets, in its own words; null if it does not say. */
+  async cloneError(leader: string): Promise<string | null> {
+    const found = await this.#askLeader(leader, readCloneError);
+    return found.known ? found.value : null;
+  }
+
+  /** If the machine of the leader was not reached, another FE forwards the questions. */
+  async #askLeader<T>(leader: string | null, work: (sql: Sql) => Promise<T>): Promise<Known<T>> {
+    const ask = this.#ways.ask(leader ?? '') ?? this.frontends()[0];
+    if (ask === undefined) return unknown('no FE was reached');
+    return observeFe(ask, this.#options, async sql => {
+      await sql.query(FORWARD_TO_LEADER);
+      return work(sql);
+    });
   }
 
   /**
@@ -252,25 +310,43 @@ export class LiveCluster {
   }
 
   /** @throws DeployError E_NO_FE, or that of the statement */
-  async apply(statement: Statement): Promise<void> {
+  async apply(statement: Statement, tell?: (progress: string) => void): Promise<void> {
     const rows = await this.rows({ hosts: {}, cluster: unknown('') });
     const leader = rows.known ? (rows.value.leader ?? rows.value.asked) : null;
+    if ('frontends' in statement) return this.#changeBlacklists(statement, rows);
+    if (statement.kind === 'awaitLoads') {
+      const read = async (databases: readonly string[] | null) => {
+        const found = await this.#askLeader(leader, sql => readLoads(sql, databases));
+        return found.known ? found.value : null;
+      };
+      return this.loadWaits.wait(read, tell);
+    }
     // An FE shows only its own settings.
     const isOfFe = statement.kind === 'setSettings' && statement.service === 'starrocks-fe';
     const asked = isOfFe ? statement.node.host : leader;
     const asks = this.frontends();
     const ask = asks.find(({ address }) => address === asked) ?? (isOfFe ? undefined : asks[0]);
-    if (ask === undefined)
-      throw new DeployError({
-        code: 'E_NO_FE',
-        message: 'No FE can be reached to run a SQL statement.',
-        hint: 'Start an FE first.',
-      });
+    if (ask === undefined) throw noFrontend();
     const sql = { ...this.#options, connect: () => ask.forward(ask.address, this.#options.query_port) };
     const told = rows.known ? asRegistered(statement, rows.value) : statement;
     if (told.kind === 'setSettings') await setLive(sql, told);
     else if (told.kind === 'transferLeader') await handLeadershipOver(sql, told);
     else await applyStatement(sql, told);
+  }
+
+  async #changeBlacklists({ kind, frontends, ...node }: BlacklistStatement, rows: World['cluster']): Promise<void> {
+    if (!rows.known) throw noFrontend();
+    const row = rows.value.backends.find(one => isAt(one, node));
+    // An FE forgets the entry of a BE that was dropped.
+    if (row === undefined) return;
+    const changes = frontends.map(address => {
+      const ask = this.#ways.ask(address);
+      if (ask === undefined) return Promise.reject(noFrontend());
+      return changeBlacklist(ask, row, kind === 'addToBlacklist' ? 'add' : 'remove', this.#options);
+    });
+    // A failure must not end the step while another FE may still add an entry.
+    await Promise.allSettled(changes);
+    await Promise.all(changes);
   }
 
   /** Checks from this machine whether StarRocks can keep its data on the object storage. @throws DeployError E_STORAGE */
@@ -279,6 +355,13 @@ export class LiveCluster {
     if (volume !== undefined) await tryStorage(ask, volume, { key: 'shared_data', timeoutMs });
   }
 }
+
+const noFrontend = (): DeployError =>
+  new DeployError({
+    code: 'E_NO_FE',
+    message: 'No FE can be reached to run a SQL statement.',
+    hint: 'Start an FE first.',
+  });
 
 /** Returns whether a BE of this machine listens at another port than was known before. */
 export const hasMovedPort = (host: CompiledHost, before: World['cluster'], now: World['cluster']): boolean =>

@@ -19,7 +19,7 @@ export const OWN_DATABASE = '_statistics_';
 export const DATABASES = "SHOW PROC '/dbs'";
 
 /** Digits only, so that no value can leave the quotes. */
-const digits = (id: string): string => id.replace(/\D/g, '');
+export const digits = (id: string): string => id.replace(/\D/g, '');
 
 export const tablesStatement = (databaseId: string): string => `SHOW PROC '/dbs/${digits(databaseId)}'`;
 
@@ -34,7 +34,7 @@ export const dataTables = (database: string, databaseId: string, rows: readonly 
 
 export const tableName = ({ database, table }: DataTable): string => sqlName(database, table);
 
-export const partitionsStatement = ({ path }: DataTable): string => `SHOW PROC '/dbs/${path}/partitions'`;
+export const partitionsStatement = ({ path }: Pick<DataTable, 'path'>): string => `SHOW PROC '/dbs/${path}/partitions'`;
 
 /**
  * Returns the names of a table's partitions by the number of replicas that they should have.

@@ -25,6 +25,7 @@ interface NewUser {
 export const userStatements = ({ user, identified, isShared }: NewUser): string[] => [
   `CREATE ROLE IF NOT EXISTS ${ROLE}`,
   `GRANT OPERATE ON SYSTEM TO ROLE ${ROLE}`,
+  `GRANT BLACKLIST ON SYSTEM TO ROLE ${ROLE}`,
   ...(isShared
     ? [`GRANT CREATE STORAGE VOLUME ON SYSTEM TO ROLE ${ROLE}`, `GRANT ALTER ON ALL STORAGE VOLUMES TO ROLE ${ROLE}`]
     : []),

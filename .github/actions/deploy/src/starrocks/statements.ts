@@ -1,11 +1,14 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import { isAddress } from '#compiler/rules/addresses.ts';
 import { DeployError } from '../error.ts';
-import type { Statement } from '../world/sql-operations.ts';
+import type { BlacklistStatement, Statement } from '../world/sql-operations.ts';
 import { SWITCHES, type Switches } from '../world/world.ts';
 
 /** Statements about one node. */
-export type NodeStatement = Exclude<Extract<Statement, { readonly host: string }>, { readonly kind: 'moveBackend' }>;
+export type NodeStatement = Exclude<
+  Extract<Statement, { readonly host: string }>,
+  { readonly kind: 'moveBackend' } | BlacklistStatement
+>;
 
 const label = /^[A-Za-z0-9_.-]+:[A-Za-z0-9_.-]+$/;
 

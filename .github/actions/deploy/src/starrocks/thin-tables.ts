@@ -5,10 +5,10 @@ import { type Known, known, unknown } from '../world/world.ts';
 import { connectSql, type Sql } from './client.ts';
 import type { ThinTables } from './cluster-seen.ts';
 import { type Ask, bounded, type FeOptions } from './cluster-state.ts';
-import { allTables, ofEachTable } from './each-table.ts';
+import { allTables, askTables, ofEachTable } from './each-table.ts';
 import { login } from './login.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
-import { OWN_DATABASE, partitionsByReplicas, partitionsStatement } from './replicas.ts';
+import { type DataTable, OWN_DATABASE, partitionsByReplicas, partitionsStatement } from './replicas.ts';
 import { hasRole } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
 import { clause } from './sql-reader.ts';
@@ -39,11 +39,7 @@ export async function thinTablesByProc(
   const look = async (): Promise<Known<ThinTables>> => {
     const tables = (await allTables(await open())).filter(({ database }) => database !== OWN_DATABASE);
     if (tables.length > limits.tables) return unknown(`${tables.length} tables are too many ${oneByOne(user)}`);
-    const replicas = await ofEachTable(tables, open, async (sql, table) => {
-      const counts = partitionsByReplicas(await sql.query(partitionsStatement(table))).keys();
-      return [`${table.database}.${table.table}`, Math.min(...counts)] as const;
-    });
-    return known({ ...byReplicas(replicas), cut: false });
+    return known({ ...byReplicas(await ofEachTable(tables, open, fewestReplicas)), cut: false });
   };
   const ms = Math.max(0, Math.min(SHARE * limits.time, end - performance.now()));
   const late = () =>
@@ -59,6 +55,22 @@ export async function thinTablesByProc(
   } finally {
     for (const sql of sessions) sql.close();
   }
+}
+
+async function fewestReplicas(sql: Sql, table: DataTable): Promise<readonly [name: string, replicas: number]> {
+  const counts = partitionsByReplicas(await sql.query(partitionsStatement(table))).keys();
+  return [`${table.database}.${table.table}`, Math.min(...counts)];
+}
+
+/** Finds the same tables through a machine of the cluster. It sees single partitions too, and needs no BE. */
+export async function observeLowReplicaTables(ask: Ask, options: FeOptions): Promise<Known<readonly string[]>> {
+  const replicas = await askTables(ask, options, ({ database }) => database !== OWN_DATABASE, fewestReplicas);
+  if (replicas === null)
+    return unknown(
+      `the leader did not show all tables within ${options.timeoutMs / 1000} s, the limit \`timeouts.query\``,
+    );
+  const { one_replica, two_replicas } = byReplicas(replicas);
+  return known([...one_replica, ...two_replicas]);
 }
 
 const oneByOne = (user: string): string =>

@@ -20,6 +20,7 @@ export type DeviationKind =
   | 'stray-address'
   | 'changed-although-not-named'
   | 'balance-held'
+  | 'blacklisted'
   | 'wrong-clock'
   | 'disks-lost-set'
   | 'replicas-differ'

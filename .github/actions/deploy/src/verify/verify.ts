@@ -19,6 +19,7 @@ import {
   nodeKey,
   type World,
 } from '../world/world.ts';
+import { blacklisted } from './blacklisted.ts';
 import { changed } from './changed.ts';
 import type { Deviation, DeviationKind } from './deviation.ts';
 import { drainPace } from './drain-pace.ts';
@@ -60,6 +61,7 @@ export function verify(
   const found = [
     ...clusterAsWhole(desired, rows),
     ...balanceHeld(desired, after),
+    ...blacklisted(v),
     ...identities(own, after, rows),
     ...lostData(own, after),
     ...wrongClocks(lookAt(own, after)),
@@ -350,7 +352,7 @@ function undeclared(v: View): Deviation[] {
   const leaving = [...v.leavingFrontends, ...v.leavingBackends].flatMap(({ row, key, machine, service }) => {
     if (row === null) return [];
     if ('system_decommissioned' in row && row.system_decommissioned)
-      return [draining(row, machine?.be[service.name]?.drain)];
+      return [draining(row, machine?.be[service.name]?.drain, v.rows?.clone_error)];
     return [extra(row, `Deploy: that takes ${key} out of the cluster, because cluster.yaml no longer names it.`)];
   });
   const others = isForeign(v) ? [] : strangers(v);
@@ -372,12 +374,16 @@ function differently({ row, nodes, hint }: Stranger): Deviation {
 const extra = (row: FrontendRow | BackendRow, hint: string): Deviation =>
   finding('stranger', placeOf(row), 'not in cluster.yaml', `a registered ${kindOf(row)}, Alive ${row.alive}`, hint);
 
-const draining = (row: BackendRow, drain: BeData['drain']): Deviation =>
+const draining = (row: BackendRow, drain: BeData['drain'], cloneError: string | undefined): Deviation =>
   finding(
     'draining',
     placeOf(row),
     'no tablet',
     `${row.tablet_num} tablets left${drain === undefined ? '' : drainPace(row.tablet_num, drain)}`,
-    'Deploy again later: the BE is removed once it holds no tablet. If the number does not fall, look for tables with more replicas than there are other BEs.',
+    `Deploy again later: the BE is removed once it holds no tablet. ${
+      cloneError === undefined
+        ? 'StarRocks begins to move tablets a minute or more after the start of a drain.'
+        : `Of those that wait, StarRocks' tablet scheduler says: "${cloneError}".`
+    }`,
     'warning',
   );

@@ -6,7 +6,18 @@ import { majority } from './gates.ts';
 import { stopped } from './machine-operations.ts';
 import { backendAt, placesOf } from './place.ts';
 import { isVoter, leaderRow } from './row.ts';
-import type { BackendRow, Container, FeData, FrontendRow, HostWorld, Machines, Switches, World } from './world.ts';
+import type {
+  BackendRow,
+  BlacklistEntry,
+  Container,
+  FeData,
+  FrontendRow,
+  HostWorld,
+  Known,
+  Machines,
+  Switches,
+  World,
+} from './world.ts';
 import { doesAnswer, isAt, known, machinesOf, namedOtherwise, nodeKey, unknown } from './world.ts';
 
 /** StarRocks' own default values. */
@@ -38,6 +49,7 @@ export function afterHeartbeats(desired: ClusterJson, world: World): World {
   if (!cluster.known) return { ...world, cluster, answers: withAnswers(world.answers, answering) };
   const { value: rows } = cluster;
   const switches: Record<string, Switches> = {};
+  const blacklists: Record<string, Known<readonly BlacklistEntry[]>> = {};
   const heard = mapped(rows.frontends, row => {
     const here = declared.frontendsOf.get(row.host)?.[0];
     const node = here ?? leaving.frontendsOf.get(row.host)?.[0];
@@ -47,6 +59,7 @@ export function afterHeartbeats(desired: ClusterJson, world: World): World {
     answering.set(node.key, alive);
     if (!alive) return updated(row, { alive });
     switches[row.host] = world.switches[row.host] ?? DEFAULT_SWITCHES;
+    blacklists[row.host] = settledBlacklist(world.blacklists?.[row.host]);
     const version = versionOf(machine, row, node.service, here === undefined ? null : desired.version);
     return updated(row, { alive, join: true, last_heartbeat: 'now', start_time: 'now', version });
   });
@@ -85,8 +98,13 @@ export function afterHeartbeats(desired: ClusterJson, world: World): World {
     }),
     answers,
     switches,
+    ...(world.blacklists !== undefined && { blacklists }),
   };
 }
+
+/** An FE removes the entries that it has added itself. */
+const settledBlacklist = (list: Known<readonly BlacklistEntry[]> | undefined): Known<readonly BlacklistEntry[]> =>
+  known(list?.known === true ? list.value.filter(({ automatic }) => !automatic) : []);
 
 /**
  * Returns the machines as if nodes were stopped that crash again and again with a definition that cluster.yaml has corrected

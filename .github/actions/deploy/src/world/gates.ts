@@ -1,9 +1,11 @@
-import { plural } from '#compiler/diagnostics/counted.ts';
+import { enumerated, plural } from '#compiler/diagnostics/counted.ts';
+import { blacklistings, unreadBlacklists } from './blacklists.ts';
 import { movedBackends } from './moved-machines.ts';
 import { isVoter } from './row.ts';
 import type { BeNode, View } from './situation.ts';
 import {
   ailingBackends,
+  blacklistedBackends,
   computing,
   down,
   drainedEmpty,
@@ -164,12 +166,16 @@ const waveOf = (v: View, keys: readonly string[]): readonly BeNode[] =>
 
 function replicasWithout(v: View, gate: Nodes): string | null {
   if (v.rows !== null && waveOf(v, gate.nodes).every(node => down(node) || drainedEmpty(node))) return null;
-  return othersStandIn(v, gate) ?? moreUnhealthy(v);
+  return othersStandIn(v, gate) ?? unreadBlacklist(v) ?? moreUnhealthy(v);
 }
 
 function othersStandIn(v: View, { nodes: keys }: Nodes): string | null {
   if (v.rows === null) return 'no leader answers, so it is unknown which BEs are alive';
-  const ailing = [...ailingBackends(v), ...v.leavingBackends.filter(node => !up(node, v.memory))];
+  const ailing = [
+    ...ailingBackends(v),
+    ...v.leavingBackends.filter(node => !up(node, v.memory)),
+    ...blacklistedBackends(v),
+  ];
   const away = new Set([
     ...ailing.filter(node => node.row !== null && !drainedEmpty(node)).map(node => node.key),
     ...strangeBackends(v)
@@ -182,9 +188,24 @@ function othersStandIn(v: View, { nodes: keys }: Nodes): string | null {
   if (locations.size > 1) return `${[...locations].join(' and ')} would be down at the same time`;
   const allowed = replicasAway(v.desired.default_replication_num);
   if (away.size > allowed) {
-    return `${away.size} BEs would be down (${[...away].join(', ')}), but ${v.desired.default_replication_num} replicas allow only ${allowed}`;
+    return `${away.size} BEs would be down (${[...away].join(', ')}), but ${v.desired.default_replication_num} replicas allow only ${allowed}${blacklistClauses(v, keys)}`;
   }
   return null;
+}
+
+/** Names the other nodes that run, and count as down all the same: `; 10.0.0.1/starrocks-be is on the blacklist of 10.0.0.2`. */
+const blacklistClauses = (v: View, keys: readonly string[]): string =>
+  blacklistedBackends(v)
+    .filter(node => !keys.includes(node.key) && up(node, v.memory))
+    .map(node => {
+      const frontends = blacklistings(v.world, node).map(({ frontend }) => frontend);
+      return `; ${node.key} is on the blacklist of ${enumerated(frontends)}`;
+    })
+    .join('');
+
+function unreadBlacklist({ world }: View): string | null {
+  const [frontend] = unreadBlacklists(world);
+  return frontend === undefined ? null : `it is unknown which BEs the FE ${frontend} has on its blacklist`;
 }
 
 function moreUnhealthy(v: View): string | null {
@@ -201,10 +222,11 @@ export const computeAway = (all: number): number => Math.max(1, Math.floor(all /
 function computeWithout(v: View, { nodes: keys }: Nodes): string | null {
   const all = v.backends.filter(node => computing(node) && node.row !== null);
   if (all.every(node => !keys.includes(node.key) || down(node))) return null;
-  const away = all.filter(node => keys.includes(node.key) || !up(node, v.memory));
+  const listed = new Set(blacklistedBackends(v));
+  const away = all.filter(node => keys.includes(node.key) || !up(node, v.memory) || listed.has(node));
   const allowed = computeAway(all.length);
-  if (away.length <= allowed) return null;
-  return `${away.length} of ${all.length} compute nodes would be down (${away.map(node => node.key).join(', ')}), and ${allowed} may be`;
+  if (away.length <= allowed) return unreadBlacklist(v);
+  return `${away.length} of ${all.length} compute nodes would be down (${away.map(node => node.key).join(', ')}), and ${allowed} may be${blacklistClauses(v, keys)}`;
 }
 
 function othersHealthy(v: View, { nodes: keys }: Nodes): string | null {

@@ -1,7 +1,7 @@
 import { isAtLeast } from '#compiler/releases/order.ts';
 import { SINCE } from '#compiler/releases/release-table.ts';
 import { type Operation, statementOn, stops } from './operation.ts';
-import { down, type FeNode, releasesShown, up, type View } from './situation.ts';
+import { down, type FeNode, type Node, releasesShown, up, type View } from './situation.ts';
 
 /**
  * Returns the operations that stop this FE, changed so that no client is cut off: the FE finishes its queries, and a
@@ -20,8 +20,8 @@ export function handOver(v: View, node: FeNode): readonly Operation[] {
   return next === undefined ? [] : [statementOn(next, 'transferLeader')];
 }
 
-/** The FE that runs now decides, not the declared one. Its row may be older than its container, so both must agree. */
-function runsAtLeast(node: FeNode, lowest: string): boolean {
+/** The node that runs now decides, not the declared one. Its row may be older than its container, so both must agree. */
+export function runsAtLeast(node: Node, lowest: string): boolean {
   const { told, tagged } = releasesShown(node);
   const releases = [told, tagged].filter(release => release !== null);
   return releases.length > 0 && releases.every(release => /^\d/.test(release) && isAtLeast(release, lowest));

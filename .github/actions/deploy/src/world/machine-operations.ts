@@ -132,8 +132,16 @@ export const machineOperations = {
   writeDrain: kind<OnService & { readonly tablets: number | null }>({
     text: 'saving the drain of',
     after: (machine, { service, tablets }) => {
-      const { drain: _, ...data } = machine.be[service] ?? { storage: 'empty', cluster_id: null, member: null };
+      const { drain: _, ...data } = machine.be[service] ?? NO_DATA;
       return withBe(machine, service, tablets === null ? data : { ...data, drain: { tablets, seconds: 0 } });
+    },
+  }),
+  /** Save on a BE's machine which FEs this tool may have asked to blacklist it; [] forgets them. */
+  writeBlacklisted: kind<OnService & { readonly frontends: readonly string[] }>({
+    text: 'noting the blacklist entries of',
+    after: (machine, { service, frontends }) => {
+      const { blacklisted_on: _, ...data } = machine.be[service] ?? NO_DATA;
+      return withBe(machine, service, frontends.length === 0 ? data : { ...data, blacklisted_on: frontends });
     },
   }),
   /** Stop the FE with this digest and copy its metadata to a dated folder. If the copy fails, the FE runs on. */
@@ -324,6 +332,7 @@ export type MachineOperation = {
 export const machineOperationKind = (operation: MachineOperation): MachineOperationKind<MachineOperation> =>
   machineOperations[operation.kind] as MachineOperationKind<MachineOperation>;
 
+const NO_DATA: BeData = { storage: 'empty', cluster_id: null, member: null };
 const STARTED = { state: 'running', health: 'starting', started_at: 'now' } as const;
 
 const hostsByAddress = memoize((desired: ClusterJson) => new Map(desired.hosts.map(host => [host.address, host])));

@@ -5,14 +5,17 @@ import type { Gate } from './gates.ts';
 import { type MachineOperation, machineOperationKind } from './machine-operations.ts';
 import { identityOf, type Place } from './place.ts';
 import { type GrowingMemory, imagesOf } from './situation.ts';
-import { type Statement, statementKind } from './sql-operations.ts';
+import { type BlacklistStatement, type Statement, statementKind } from './sql-operations.ts';
 import { nodeKey, type World } from './world.ts';
 
 /** Everything that a run can do. Two tables have one entry for each kind: machine-operations.ts and sql-operations.ts. */
 export type Operation = MachineOperation | { readonly kind: 'sql'; readonly statement: Statement };
 
 /** Statements that name a node, and nothing else. */
-type PlainKind = Exclude<Extract<Statement, { readonly port: number }>['kind'], 'moveBackend' | 'setLocation'>;
+type PlainKind = Exclude<
+  Extract<Statement, { readonly port: number }>['kind'],
+  'moveBackend' | 'setLocation' | BlacklistStatement['kind']
+>;
 
 export const statementOn = (node: Pick<Place, 'host' | 'service'>, kind: PlainKind): Operation => ({
   kind: 'sql',
@@ -59,9 +62,10 @@ export function afterOperation(operation: Operation, desired: ClusterJson, world
   const changed = onHost(world, operation.host, machine => after(machine, operation, desired));
   const stopped = stoppedBy(operation);
   if (stopped?.service !== 'starrocks-fe') return changed;
-  // An FE keeps these settings in memory only: after a restart, it has the values of its fe.conf.
+  // An FE keeps both in memory only: after a restart, it has the values of its fe.conf, and an empty blacklist.
   const { [stopped.host]: _, ...switches } = changed.switches;
-  return { ...changed, switches };
+  const { [stopped.host]: __, ...blacklists } = changed.blacklists ?? {};
+  return { ...changed, switches, ...(changed.blacklists !== undefined && { blacklists }) };
 }
 
 /** Returns the world after all operations and the reaction of the cluster. The memory grows as that of a live run. */

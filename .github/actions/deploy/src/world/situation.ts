@@ -2,6 +2,7 @@ import type { BeService, ClusterJson, CompiledHost, FeService, ServiceName } fro
 import { releaseOf, releaseOfImage } from '#compiler/releases/order.ts';
 import { groupBy } from '../group-by.ts';
 import type { Intent } from '../verbs.ts';
+import { blacklistedIds, blacklistings } from './blacklists.ts';
 import { heardSince, isUnheard, newestHeartbeat } from './heartbeat.ts';
 import { memoize } from './memoize.ts';
 import { backendAt, computes, type Place, placesOf } from './place.ts';
@@ -34,7 +35,7 @@ export interface Memory {
   readonly started: Readonly<Record<string, { readonly start_time: string | null }>>;
   /** UnhealthyTabletNum before this run's first step. */
   readonly unhealthy_before: number | null;
-  /** Ids of the BEs that were dead then. */
+  /** Ids of the BEs that were dead or blacklisted then. */
   readonly dead_before?: ReadonlySet<string>;
   /** `imagesOf` the worlds in which this run asked for a new image; absent: it has not. */
   readonly images?: Readonly<Partial<Record<ImageTime, Images>>>;
@@ -55,7 +56,9 @@ export interface GrowingMemory extends Memory {
 /** The memory of a run that begins in this world. */
 export function firstMemory(world: World): GrowingMemory {
   const rows = world.cluster.known ? world.cluster.value : null;
-  const dead = rows?.backends.filter(({ alive, computes }) => !alive && computes !== true) ?? [];
+  const listed = blacklistedIds(world);
+  const dead =
+    rows?.backends.filter(({ id, alive, computes }) => (!alive || listed.has(id)) && computes !== true) ?? [];
   return {
     started: {},
     // A BE that starts without a disk misses replicas until they are copied. No other BE may restart before that.
@@ -227,10 +230,12 @@ export function view(situation: Situation): View {
 
 /**
  * UnhealthyTabletNum before this run touched anything; null if unknown. None are accepted once a BE is back that was dead
- * then: it misses replicas until they are copied, and the others are needed meanwhile.
+ * or blacklisted then: it misses replicas until they are copied, and the others are needed meanwhile.
  */
-export function unhealthyAtStart({ memory, rows }: View): number | null {
-  const isBack = rows?.backends.some(({ id, alive }) => alive && memory.dead_before?.has(id)) ?? false;
+export function unhealthyAtStart({ memory, rows, world }: View): number | null {
+  const listed = blacklistedIds(world);
+  const isBack =
+    rows?.backends.some(({ id, alive }) => alive && !listed.has(id) && memory.dead_before?.has(id)) ?? false;
   return isBack ? 0 : memory.unhealthy_before;
 }
 
@@ -253,6 +258,11 @@ export const strangeBackends = memoize(({ rows, desired, world }: View): readonl
 
 /** Declared BEs that nobody can count on now. The memory of a view must not grow any more once this was asked. */
 export const ailingBackends = memoize((v: View): readonly BeNode[] => v.backends.filter(node => !up(node, v.memory)));
+
+/** BEs and compute nodes that some FE does not use. For its clients, they are down. */
+export const blacklistedBackends = memoize((v: View): readonly BeNode[] =>
+  holders(v).filter(node => blacklistings(v.world, node).length > 0),
+);
 
 /** May this run do something to the node now? */
 export const reachable = (node: Node): boolean => node.selected && node.machine !== null;

@@ -1,9 +1,18 @@
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { withBlacklistEntry } from './blacklists.ts';
 import { ledBy, onHost, withFe, withRows } from './change-world.ts';
 import { newBackend, newFrontend } from './fresh-world.ts';
 import type { ImageTime } from './situation.ts';
 import type { World } from './world.ts';
-import { type BackendRow, type FeData, type FrontendRow, isAt, MAPPED, type Switches } from './world.ts';
+import {
+  type BackendRow,
+  type BlacklistEntry,
+  type FeData,
+  type FrontendRow,
+  isAt,
+  MAPPED,
+  type Switches,
+} from './world.ts';
 
 /** One kind of statement. `Fields`: what a statement of this kind says besides its kind. */
 interface StatementKind<Fields> {
@@ -18,6 +27,11 @@ interface StatementKind<Fields> {
 interface AboutNode {
   readonly host: string;
   readonly port: number;
+}
+
+interface OnBlacklists extends AboutNode {
+  /** Addresses of the FEs whose lists change. */
+  readonly frontends: readonly string[];
 }
 
 /** Only for the type checker, which takes the fields of each kind from it. */
@@ -73,6 +87,10 @@ export const sqlOperations = {
     text: 'labelling the BE',
     after: (world, { location, ...node }) => changedBackend(world, node, { location }),
   }),
+  addToBlacklist: blacklistChange('blacklisting the BE', id => ({ id, automatic: false })),
+  removeFromBlacklist: blacklistChange('ending the blacklisting of the BE', () => null),
+  /** Waits for the loads that run now, for a limited time. They go on using the BEs that they began with. */
+  awaitLoads: kind({ text: 'waiting for running loads', after: world => world }),
   /** The leader hands over to this follower, and its process goes on. If this fails, the cluster elects one later. */
   transferLeader: kind<AboutNode>({
     text: 'handing leadership over to',
@@ -133,8 +151,24 @@ export type Statement = {
   [Kind in keyof Kinds]: { readonly kind: Kind } & (Kinds[Kind] extends StatementKind<infer Fields> ? Fields : never);
 }[keyof Kinds];
 
+export type BlacklistStatement = Extract<Statement, OnBlacklists>;
+
 export const statementKind = (statement: Statement): StatementKind<Statement> =>
   sqlOperations[statement.kind] as StatementKind<Statement>;
+
+/** Each FE changes its own list, so a broken connection can leave some of them changed. */
+function blacklistChange(text: string, entry: (id: string) => BlacklistEntry | null): StatementKind<OnBlacklists> {
+  const changed = (world: World, node: AboutNode, frontends: readonly string[]): World => {
+    const row = world.cluster.known ? world.cluster.value.backends.find(one => isAt(one, node)) : undefined;
+    return row === undefined ? world : withBlacklistEntry(world, frontends, row.id, entry(row.id));
+  };
+  return {
+    text,
+    after: (world, statement) => changed(world, statement, statement.frontends),
+    between: (world, statement) =>
+      statement.frontends.length < 2 ? [] : [changed(world, statement, statement.frontends.slice(0, 1))],
+  };
+}
 
 const withFrontend = (world: World, { host, port }: AboutNode, role: FrontendRow['role']): World =>
   withRows(world, ({ frontends }) =>

@@ -21,6 +21,7 @@ const TITLES = {
   convert: 'take SERVICE on HOST out, to change its role',
   set: 'change settings of SERVICE on HOST live',
   restart: 'restart SERVICE on HOST',
+  readmit: 'take SERVICE on HOST off the blacklist',
   copy: 'copy the data of SERVICE on HOST',
   move: 'move the data of SERVICE on HOST',
   rename: 'rename the old data folder of SERVICE on HOST',

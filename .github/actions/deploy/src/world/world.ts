@@ -38,6 +38,19 @@ export interface World {
   readonly answers: Readonly<Record<string, Known<boolean>>>;
   /** By address of an FE that answers. Observed only until the settings are restored after a release change. */
   readonly switches: Readonly<Record<string, Switches>>;
+  /** By address of an FE that answers: the BEs and compute nodes that it does not use. Absent if nobody has looked. */
+  readonly blacklists?: Readonly<Record<string, Known<readonly BlacklistEntry[]>>>;
+  /** The user lacks the privilege BLACKLIST, so the lists were not read. */
+  readonly blacklist_denied?: true;
+  /** Tables with one or two replicas, as `database.table`. Observed only if a BE may have to stop. */
+  readonly low_replica_tables?: Known<readonly string[]>;
+}
+
+/** A row of SHOW BACKEND BLACKLIST or SHOW COMPUTE NODE BLACKLIST. */
+export interface BlacklistEntry {
+  readonly id: string;
+  /** The FE itself has added it. */
+  readonly automatic: boolean;
 }
 
 /** Settings that a running node can take over. With them, it has everything that its new definition says. */
@@ -330,6 +343,8 @@ export interface BeData {
   readonly lost?: readonly LostFolder[];
   /** Tablets that the BE held when this tool began its drain, and the seconds since then; absent without a drain. */
   readonly drain?: { readonly tablets: number; readonly seconds: number };
+  /** Addresses of the FEs that a run has asked to blacklist the BE, until it has taken that back; else absent. */
+  readonly blacklisted_on?: readonly string[];
 }
 
 export interface LostFolder {
@@ -387,6 +402,8 @@ export interface ClusterRows {
   /** Tables that need more BEs than cluster.yaml names. Observed only while a BE leaves; absent if that is unknown. */
   readonly wide_tables?: readonly WideTable[];
   readonly replicas?: number | null;
+  /** Why StarRocks does not copy tablets now, in its own words. Observed only while a BE drains; absent if it says nothing. */
+  readonly clone_error?: string;
   /** Root still logs in without a password, although one is configured. */
   readonly root_open: boolean;
   /** StarRocks denies access to the user of cluster.yaml, and the run has logged in as root. */

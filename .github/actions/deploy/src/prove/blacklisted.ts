@@ -1,0 +1,69 @@
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import type { Operation } from '../world/operation.ts';
+import { identityOf, type Place, placesOf } from '../world/place.ts';
+import { type BackendRow, isAt, machineAt, type World } from '../world/world.ts';
+
+interface Listed {
+  readonly place: Place;
+  readonly row: BackendRow;
+  /** FEs that the note on its machine names. */
+  readonly noted: readonly string[];
+  /** FEs that have a manual entry for it. */
+  readonly listed: readonly string[];
+}
+
+/** @param host null for all machines */
+function* backendsOf(desired: ClusterJson, world: World, host: string | null = null): Generator<Listed> {
+  const rows = world.cluster.known ? world.cluster.value.backends : [];
+  for (const place of [desired.hosts, world.leaving].flatMap(hosts => placesOf(hosts).backends)) {
+    if (host !== null && place.host.address !== host) continue;
+    const row = rows.find(one => isAt(one, identityOf(place)));
+    if (row === undefined) continue;
+    const noted = machineAt(world.hosts, place.host.address)?.be[place.service.name]?.blacklisted_on ?? [];
+    const listed = entriesFor(world, row).flatMap(({ frontend, automatic }) => (automatic ? [] : frontend));
+    yield { place, row, noted, listed };
+  }
+}
+
+const entriesFor = ({ blacklists = {} }: World, row: BackendRow) =>
+  Object.entries(blacklists).flatMap(([frontend, list]) =>
+    (list.known ? list.value : []).filter(({ id }) => id === row.id).map(({ automatic }) => ({ frontend, automatic })),
+  );
+
+export const isBlacklisted = (world: World, row: BackendRow): boolean => entriesFor(world, row).length > 0;
+
+/** Returns the key of the node that this operation blacklists; [] for other operations. */
+export function newlyBlacklisted(desired: ClusterJson, world: World, operation: Operation): string[] {
+  if (operation.kind !== 'sql' || operation.statement.kind !== 'addToBlacklist') return [];
+  const { statement } = operation;
+  return [...backendsOf(desired, world, statement.host)].flatMap(({ place, row }) =>
+    isAt(row, statement) ? place.key : [],
+  );
+}
+
+/** The note must name exactly the entries of runs, at every moment at which a run can be killed. */
+export function wrongBlacklistChange(desired: ClusterJson, world: World, operation: Operation): string[] {
+  if (operation.kind === 'writeBlacklisted') {
+    const { host, service, frontends } = operation;
+    const node = [...backendsOf(desired, world, host)].find(({ place }) => place.service.name === service);
+    const differs = (frontend: string) => node?.noted.includes(frontend) !== frontends.includes(frontend);
+    return node?.listed.some(differs) === true
+      ? ['the note about an entry of a blacklist changes while it exists']
+      : [];
+  }
+  if (operation.kind !== 'sql' || !('frontends' in operation.statement)) return [];
+  const { statement } = operation;
+  const noted = [...backendsOf(desired, world, statement.host)].find(({ row }) => isAt(row, statement))?.noted;
+  if (noted === undefined || statement.frontends.every(frontend => noted.includes(frontend))) return [];
+  return statement.kind === 'addToBlacklist'
+    ? ['a BE is blacklisted, and nobody would know by whom if the run were killed']
+    : ["a person's entry is removed from a blacklist"];
+}
+
+/** Returns the key of a working node that has an entry of a run; null if none has. */
+export function leftBlacklisted(desired: ClusterJson, world: World): string | null {
+  if (world.blacklists === undefined) return null;
+  for (const { place, row, noted, listed } of backendsOf(desired, world))
+    if (row.alive && !place.host.maintenance && listed.some(frontend => noted.includes(frontend))) return place.key;
+  return null;
+}

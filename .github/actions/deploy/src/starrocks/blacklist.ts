@@ -1,0 +1,92 @@
+import { DeployError } from '../error.ts';
+import { closedPort } from '../ssh/closed-port.ts';
+import { type BackendRow, type BlacklistEntry, type Known, known, unknown } from '../world/world.ts';
+import type { Sql } from './client.ts';
+import { type Ask, type FeOptions, inFeSession } from './cluster-state.ts';
+import { type Patience, patiently } from './patience.ts';
+import { Columns } from './rows.ts';
+import { SqlFailure } from './sql-failure.ts';
+
+/** No FE forwards these statements: each one is about the list of the FE that gets it. */
+const LISTS = {
+  be: {
+    id: 'BackendId',
+    show: 'SHOW BACKEND BLACKLIST',
+    add: (id: bigint) => `ADD BACKEND BLACKLIST ${id}`,
+    remove: (id: bigint) => `DELETE BACKEND BLACKLIST ${id}`,
+  },
+  cn: {
+    id: 'ComputeNodeId',
+    show: 'SHOW COMPUTE NODE BLACKLIST',
+    add: (id: bigint) => `ADD COMPUTE NODE BLACKLIST ${id}`,
+    remove: (id: bigint) => `DELETE COMPUTE NODE BLACKLIST ${id}`,
+  },
+} as const;
+
+export type BlacklistKind = keyof typeof LISTS;
+
+async function readBlacklist(sql: Sql, kind: BlacklistKind): Promise<BlacklistEntry[]> {
+  const { show, id } = LISTS[kind];
+  return (await sql.query(show)).map(row => {
+    const columns = new Columns(show, row);
+    return { id: columns.text(id), automatic: columns.text('AddBlackListType') === 'AUTO' };
+  });
+}
+
+/** Reads these lists of one FE. Returns 'denied' if the user lacks the privilege BLACKLIST. */
+export async function observeBlacklist(
+  fe: Ask,
+  kinds: readonly BlacklistKind[],
+  options: FeOptions,
+): Promise<Known<readonly BlacklistEntry[]> | 'denied'> {
+  try {
+    return await inFeSession(fe, options, async sql => {
+      const entries: BlacklistEntry[] = [];
+      for (const kind of kinds) entries.push(...(await readBlacklist(sql, kind)));
+      return known(entries);
+    });
+  } catch (error) {
+    if (!(error instanceof Error)) throw error;
+    return error instanceof SqlFailure && error.fault === 'no-privilege' ? 'denied' : unknown(error.message);
+  }
+}
+
+const BUSY_FE: Patience = { limitMs: 15_000, pauseMs: 500 };
+
+/**
+ * Adds the BE to the list of one FE, or removes it. An FE that has stopped needs neither: it starts with an empty list.
+ * @throws DeployError if the FE refuses, does not answer, or does not show the change
+ */
+export async function changeBlacklist(
+  fe: Ask,
+  row: BackendRow,
+  change: 'add' | 'remove',
+  options: FeOptions,
+): Promise<void> {
+  const kind = row.computes === true ? 'cn' : 'be';
+  const text = LISTS[kind][change](BigInt(row.id));
+  const attempt = async (sql: Sql): Promise<void> => {
+    await sql.query(text);
+    const isListed = (await readBlacklist(sql, kind)).some(({ id, automatic }) => id === row.id && !automatic);
+    if (isListed !== (change === 'add')) throw withoutEffect(fe, text);
+  };
+  let isStopped = false;
+  const forward: Ask['forward'] = (host, port) =>
+    fe.forward(host, port).catch(error => {
+      isStopped = closedPort(error);
+      throw error;
+    });
+  await patiently(BUSY_FE, () =>
+    inFeSession({ ...fe, forward }, options, attempt).catch(error => {
+      if (isStopped) return;
+      throw error instanceof DeployError ? error : new SqlFailure('timeout', `${fe.address}: ${String(error)}`);
+    }),
+  );
+}
+
+const withoutEffect = ({ address }: Ask, text: string): DeployError =>
+  new DeployError({
+    code: 'E_SQL_NOT_DONE',
+    message: `The FE ${address} reported no error for \`${text}\`, but SHOW does not show the change.`,
+    hint: 'Check whether somebody else changes its blacklist, then run again.',
+  });

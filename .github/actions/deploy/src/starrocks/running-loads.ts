@@ -1,0 +1,83 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { plural } from '#compiler/diagnostics/counted.ts';
+import { BE_STOP_SECONDS } from '#compiler/emit/stop-time.ts';
+import type { Sql } from './client.ts';
+import { digits } from './replicas.ts';
+import { SqlFailure } from './sql-failure.ts';
+
+/** A committed transaction has chosen its replicas for good, and needs only a majority of them. */
+const UNCOMMITTED = new Set(['PREPARE', 'PREPARED']);
+
+/** Ids of the open transactions, by the id of their database. Each INSERT and each load is one. */
+export type Loads = ReadonlyMap<string, readonly string[]>;
+
+/** @param databases null for all */
+export async function readLoads(sql: Sql, databases: readonly string[] | null): Promise<Loads> {
+  const ids = databases ?? (await sql.query("SHOW PROC '/transactions'")).map(row => row['DbId'] ?? '');
+  const found = new Map<string, string[]>();
+  for (const id of ids) {
+    const rows = await sql.query(`SHOW PROC '/transactions/${digits(id)}/running'`).catch(error => {
+      // The database was dropped in the meantime.
+      if (error instanceof SqlFailure && error.fault === 'does-not-exist') return [];
+      throw error;
+    });
+    const open = rows.filter(row => UNCOMMITTED.has(row['TransactionStatus'] ?? ''));
+    if (open.length > 0)
+      found.set(
+        id,
+        open.map(row => row['TransactionId'] ?? ''),
+      );
+  }
+  return found;
+}
+
+interface Timing {
+  readonly limitMs: number;
+  /** A query that an FE has just planned needs this long to reach its BEs, which then finish it before they exit. */
+  readonly leastMs: number;
+  readonly pollMs: number;
+}
+
+/** Waits for the loads that began before a BE left or came back. A BE itself waits only for those that it coordinates. */
+export class LoadWaits {
+  readonly #timing: Timing;
+  /** Transactions that have outlasted one wait, so that they hold up no second BE. */
+  readonly #overdue = new Set<string>();
+
+  constructor(timing: Timing = { limitMs: BE_STOP_SECONDS * 1000, leastMs: 1000, pollMs: 250 }) {
+    this.#timing = timing;
+  }
+
+  /** Number of loads that still ran when their wait was over. */
+  get overdue(): number {
+    return this.#overdue.size;
+  }
+
+  /** @param read returns null if the leader does not answer */
+  async wait(
+    read: (databases: readonly string[] | null) => Promise<Loads | null>,
+    told?: (progress: string) => void,
+  ): Promise<void> {
+    const { limitMs, leastMs, pollMs } = this.#timing;
+    const began = performance.now();
+    const isLate = () => performance.now() - began >= limitMs;
+    let first = await read(null);
+    while (first === null && !isLate()) first = await sleep(pollMs).then(() => read(null));
+    let left = only(first ?? new Map(), id => !this.#overdue.has(id));
+    while (left.size > 0 && !isLate()) {
+      await sleep(pollMs);
+      const before = new Set(idsOf(left));
+      left = only((await read([...left.keys()])) ?? left, id => before.has(id));
+      if (left.size > 0 && performance.now() - began > leastMs) told?.(`${plural(idsOf(left).length, 'load')} left`);
+    }
+    for (const id of idsOf(left)) this.#overdue.add(id);
+    await sleep(Math.max(0, began + leastMs - performance.now()));
+  }
+}
+
+const idsOf = (loads: Loads): string[] => [...loads.values()].flat();
+
+const only = (loads: Loads, isWanted: (id: string) => boolean): Loads =>
+  new Map(
+    [...loads].map(([database, ids]) => [database, ids.filter(isWanted)] as const).filter(([, ids]) => ids.length > 0),
+  );

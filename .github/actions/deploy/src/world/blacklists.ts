@@ -1,0 +1,91 @@
+import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import {
+  type BackendRow,
+  type BlacklistEntry,
+  doesAnswer,
+  type HostWorld,
+  known,
+  nodeKey,
+  type World,
+} from './world.ts';
+
+/*
+ * An FE sends neither queries nor writes to a BE on its blacklist, though the row of the BE stays alive. Each FE has a list
+ * of its own, in memory. An entry names no author, so a run first notes on the BE's machine which FEs it is going to tell.
+ */
+
+interface Backend {
+  readonly row: BackendRow | null;
+  readonly machine: HostWorld | null;
+  readonly service: { readonly name: ServiceName };
+}
+
+/** A BE on the blacklist of one FE. */
+export interface Blacklisting {
+  /** Address of the FE. */
+  readonly frontend: string;
+  /** StarRocks adds a BE after a failed connection, and removes it again by itself. */
+  readonly by: 'run' | 'person' | 'starrocks';
+}
+
+/** Returns the addresses of the FEs that a run has asked to blacklist the BE, by the note on its machine. */
+export const notedFrontends = ({ machine, service }: Backend): readonly string[] =>
+  machine?.be[service.name]?.blacklisted_on ?? [];
+
+/** Returns the list of this FE; null if it was not read. */
+export function blacklistOf({ blacklists, answers }: World, frontend: string): readonly BlacklistEntry[] | null {
+  const list = blacklists?.[frontend];
+  return list?.known === true && doesAnswer(answers, nodeKey(frontend, 'starrocks-fe')) ? list.value : null;
+}
+
+/** Returns the FEs that keep clients away from this BE. A noted entry counts until the FE shows that it is gone, or stops. */
+export function blacklistings(world: World, node: Backend): Blacklisting[] {
+  const { row } = node;
+  if (row === null) return [];
+  const noted = notedFrontends(node);
+  return [...new Set([...Object.keys(world.blacklists ?? {}), ...noted])].flatMap((frontend): Blacklisting[] => {
+    const list = blacklistOf(world, frontend);
+    if (list === null) return noted.includes(frontend) && mayServe(world, frontend) ? [{ frontend, by: 'run' }] : [];
+    const entry = list.find(({ id }) => id === row.id);
+    if (entry === undefined) return [];
+    return [{ frontend, by: entry.automatic ? 'starrocks' : noted.includes(frontend) ? 'run' : 'person' }];
+  });
+}
+
+function mayServe({ cluster, answers }: World, frontend: string): boolean {
+  const answer = answers[nodeKey(frontend, 'starrocks-fe')];
+  if (answer?.known === true) return answer.value;
+  return !cluster.known || cluster.value.frontends.some(row => row.host === frontend && row.alive);
+}
+
+/** Returns the addresses of FEs that answer, but have not shown their list. */
+export const unreadBlacklists = ({ blacklists = {}, answers }: World): string[] =>
+  Object.keys(blacklists).filter(
+    frontend => blacklists[frontend]?.known === false && doesAnswer(answers, nodeKey(frontend, 'starrocks-fe')),
+  );
+
+/** Whether a new look may show other lists, though nobody has changed them. */
+export const changesByItself = ({ blacklists = {} }: World): boolean =>
+  Object.values(blacklists).some(list => !list.known || list.value.some(({ automatic }) => automatic));
+
+/** Returns the BackendIds on the list of any FE. */
+export const blacklistedIds = (world: World): ReadonlySet<string> =>
+  new Set(
+    Object.keys(world.blacklists ?? {}).flatMap(frontend => blacklistOf(world, frontend)?.map(({ id }) => id) ?? []),
+  );
+
+/** Returns the world in which these FEs have this entry for the BE, or none if it is null. */
+export function withBlacklistEntry(
+  world: World,
+  frontends: readonly string[],
+  id: string,
+  entry: BlacklistEntry | null,
+): World {
+  const changed = frontends.flatMap(frontend => {
+    const others = blacklistOf(world, frontend)?.filter(one => one.id !== id);
+    return others === undefined ? [] : [[frontend, known(entry === null ? others : [...others, entry])] as const];
+  });
+  return changed.length === 0
+    ? world
+    : { ...world, blacklists: { ...world.blacklists, ...Object.fromEntries(changed) } };
+}

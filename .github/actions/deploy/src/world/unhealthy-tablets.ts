@@ -1,0 +1,38 @@
+import { majority, replicasAway } from './gates.ts';
+import { blacklistedBackends, holders, up, type View } from './situation.ts';
+
+/** A tablet that StarRocks has yet to repair or to move. */
+export interface UnhealthyTablet {
+  /** `database.table` */
+  readonly table: string;
+  /** It belongs to one of StarRocks' own tables, into which no client writes. */
+  readonly is_own: boolean;
+  /** The number of replicas that it should have. */
+  readonly wanted: number;
+  /** BackendIds of the replicas that have missed no write. Their BEs may be down. */
+  readonly whole_on: readonly string[];
+  /** How many writes its oldest replica lacks; 0 if none lags. */
+  readonly versions_behind: number;
+}
+
+/**
+ * Returns the tablets that take writes now, and would take none without these BEs. Those with one or two replicas are
+ * left out: no wait helps them.
+ * @param keys of the BEs that are to stop
+ */
+export function losingMajority(
+  v: View,
+  keys: readonly string[],
+  tablets: readonly UnhealthyTablet[],
+): UnhealthyTablet[] {
+  const listed = new Set(blacklistedBackends(v));
+  const idsOf = (nodes: View['backends']) => new Set(nodes.map(({ row }) => row?.id));
+  const ailing = idsOf(holders(v).filter(node => !up(node, v.memory) || listed.has(node)));
+  const stopping = idsOf(holders(v).filter(node => keys.includes(node.key)));
+  const working = new Set(v.rows?.backends.flatMap(({ id, alive }) => (alive && !ailing.has(id) ? id : [])));
+  return tablets.filter(({ is_own, wanted, whole_on }) => {
+    const now = whole_on.filter(id => working.has(id));
+    const then = now.filter(id => !stopping.has(id));
+    return !is_own && replicasAway(wanted) > 0 && now.length >= majority(wanted) && then.length < majority(wanted);
+  });
+}

@@ -1,0 +1,74 @@
+import type { ClusterState } from './cluster-state.ts';
+import { databasesOf, definedTables, FIRST_DATABASE, FIRST_TABLE, PARTITION, tabletsOf } from './replicas.ts';
+import type { Table } from './rows.ts';
+
+const INDEX = 12_002;
+
+const allTablets = (state: ClusterState) =>
+  definedTables(state).flatMap((table, at) => {
+    const ids = {
+      database_id: FIRST_DATABASE + databasesOf(state).indexOf(table.database),
+      table_id: FIRST_TABLE + at,
+    };
+    return tabletsOf(state, table).map(tablet => ({ ...tablet, ...table, ...ids, copies: tablet.replicas }));
+  });
+
+const table = (columns: string, rows: readonly (readonly (string | number)[])[]): Table => ({
+  columns: columns.split(' '),
+  rows: rows.map(row => row.map(String)),
+});
+
+/** The row of SHOW TABLET with an id. */
+export function tabletRow(state: ClusterState, id: number): Table {
+  const found = allTablets(state).find(tablet => tablet.id === id);
+  const names =
+    found === undefined ? ['NULL', 'NULL', 'NULL', 'NULL'] : [found.database, found.table, found.table, found.table];
+  const ids = found === undefined ? [-1, -1, -1, -1] : [found.database_id, found.table_id, PARTITION, INDEX];
+  const command = `SHOW PROC '/dbs/${ids[0]}/${ids[1]}/partitions/${ids[2]}/${ids[3]}/${id}';`;
+  return table('DbName TableName PartitionName IndexName DbId TableId PartitionId IndexId IsSync DetailCmd', [
+    [...names, ...ids, String(found !== undefined), command],
+  ]);
+}
+
+/** Folders of SHOW PROC about single tablets and running work; null for a path that is none of them. */
+export function tabletFolder(state: ClusterState, path: string): Table | null {
+  const [, database] = /^statistic\/(\d+)$/.exec(path) ?? [];
+  if (database !== undefined) {
+    const ids = allTablets(state).flatMap(one =>
+      one.database_id === Number(database) && one.isUnhealthy ? one.id : [],
+    );
+    return table('UnhealthyTablets InconsistentTablets CloningTablets ErrorStateTablets', [
+      [`[${ids.join(', ')}]`, '[]', '[]', '[]'],
+    ]);
+  }
+  const [, tableId] = /^dbs\/\d+\/(\d+)\/partitions\/\d+\/\d+$/.exec(path) ?? [];
+  if (tableId !== undefined) return indexRows(state, Number(tableId));
+  if (path === 'transactions')
+    return table(
+      'DbId DbName',
+      databasesOf(state).map((name, at) => [FIRST_DATABASE + at, name]),
+    );
+  // A write of the stand-in is over at once, and so is a copy of a tablet.
+  if (/^transactions\/\d+\/running$/.test(path)) return table(TRANSACTION, []);
+  return path === 'cluster_balance/pending_tablets' ? table(SCHEDULED, []) : null;
+}
+
+const TRANSACTION =
+  'TransactionId Label Coordinator TransactionStatus LoadJobSourceType PrepareTime PreparedTime CommitTime PublishTime FinishTime Reason ErrorReplicasCount ListenerId TimeoutMs PreparedTimeoutMs ErrMsg';
+
+const SCHEDULED =
+  'TabletId Type Medium Status State OrigPrio DynmPrio SrcBe SrcPath DestBe DestPath Timeout Create LstSched LstVisit Finished Rate FailedSched FailedRunning LstAdjPrio VisibleVer VisibleVerHash CmtVer CmtVerHash ErrMsg';
+
+/** LocalTabletsProcDir.java */
+const indexRows = (state: ClusterState, tableId: number): Table =>
+  table(
+    'TabletId ReplicaId BackendId SchemaHash Version VersionHash LstSuccessVersion LstSuccessVersionHash LstFailedVersion LstFailedVersionHash LstFailedTime DataSize RowCount State LstConsistencyCheckTime CheckVersion CheckVersionHash VersionCount PathHash MetaUrl CompactionStatus DiskRootPath IsConsistent Checksum',
+    allTablets(state)
+      .filter(({ table_id }) => table_id === tableId)
+      .flatMap(({ id, version, copies }) =>
+        copies.map(({ be, behind }) => [
+          ...[id, id + be, be, 0, version - behind, 0, version - behind, 0, behind > 0 ? version : -1, 0, 'NULL'],
+          ...['0B', 0, 'NORMAL', 'NULL', -1, 0, 1, -1, 'N/A', 'N/A', 'N/A', 'true', -1],
+        ]),
+      ),
+  );

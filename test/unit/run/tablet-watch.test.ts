@@ -1,0 +1,88 @@
+import { describe, expect, it } from 'vitest';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { TabletWatch } from '#deploy/run/tablet-watch.ts';
+import { lookAt } from '#deploy/world/situation.ts';
+import type { UnhealthyTablet } from '#deploy/world/unhealthy-tablets.ts';
+import { type Known, known, unknown } from '#deploy/world/world.ts';
+import { cluster, deployed, meets, plannedSteps, uploaded, withUnhealthy } from '../plan/worlds.ts';
+
+const [one, two, three] = ['10.0.0.1:9050', '10.0.0.2:9050', '10.0.0.3:9050'];
+const declared = (be_conf: string, policy: Partial<ClusterJson> = {}) =>
+  cluster([{ be_conf }, { be_conf }, { be_conf }], policy);
+
+const lagging = (more: Partial<UnhealthyTablet> = {}): UnhealthyTablet => ({
+  table: 'shop.orders',
+  is_own: false,
+  wanted: 3,
+  whole_on: [one, two],
+  versions_behind: 40,
+  ...more,
+});
+
+type Answer = Known<readonly UnhealthyTablet[]>;
+
+/** The first BE is to restart, while the leader gives these answers; the last one stays. */
+function watching(answers: readonly Answer[], { limitMs = 60_000, policy = {}, says = null as string | null } = {}) {
+  const desired = declared('x', policy);
+  const world = withUnhealthy(uploaded(desired, meets(desired, deployed(declared('')))), 1);
+  const told: (string | null)[] = [];
+  let asked = 0;
+  const watch = new TabletWatch({
+    tablets: async () => answers[Math.min(asked++, answers.length - 1)] ?? known([]),
+    cloneError: async () => says,
+    onProgress: ({ doing }) => void told.push(doing),
+    limitMs,
+    pollMs: 0,
+    describeEveryMs: 0,
+  });
+  const v = lookAt(desired, world);
+  return { told, watch, v, holdsBack: () => watch.before(plannedSteps(desired, world).slice(0, 1), v) };
+}
+
+describe('the stop of a BE', () => {
+  it('waits while it would cost a tablet its majority, though the tablet was unhealthy before the run', async () => {
+    const { holdsBack, told } = watching([known([lagging()]), known([lagging({ versions_behind: 3 })]), known([])]);
+    expect([await holdsBack(), await holdsBack(), await holdsBack()]).toEqual([true, true, false]);
+    expect(told).toEqual([
+      'waiting until 10.0.0.1/starrocks-be may stop: shop.orders lags by 40 versions',
+      'waiting until 10.0.0.1/starrocks-be may stop: shop.orders lags by 3 versions (shrinking)',
+    ]);
+  });
+
+  it('waits while the leader does not show the unhealthy tablets', async () => {
+    expect(await watching([unknown('no answer within 20 s')]).holdsBack()).toBe(true);
+  });
+
+  it.each<[string, Partial<UnhealthyTablet>]>([
+    ['its own replica is the one that lags', { whole_on: [two, three] }],
+    ['the tablet has no majority to lose', { whole_on: [one] }],
+    ['the table has two replicas', { wanted: 2 }],
+    ["the table is one of StarRocks' own", { is_own: true }],
+  ])('does not wait if %s', async (_why, tablet) => {
+    expect(await watching([known([lagging(tablet)])]).holdsBack()).toBe(false);
+  });
+
+  it('does not wait if cluster.yaml allows an outage', async () => {
+    expect(await watching([known([lagging()])], { policy: { allow_outage: true } }).holdsBack()).toBe(false);
+  });
+
+  it("fails after the limit with the table, what would help, and StarRocks' own words", async () => {
+    const says = 'consecutive full clone needs to delay';
+    expect(await watching([known([lagging()])], { limitMs: 0, says }).holdsBack()).toMatchObject({
+      code: 'E_NOT_READY',
+      message: expect.stringContaining('shop.orders lags by 40 versions'),
+      hint: expect.stringMatching(/"consecutive full clone needs to delay".*Pause the loads into shop\.orders/),
+    });
+  });
+});
+
+it('names the tables that lag most, and how each has changed', async () => {
+  const tables = (...lags: number[]) =>
+    known(lags.map((lag, at) => lagging({ table: `d.t${at}`, versions_behind: lag })));
+  const { watch, v } = watching([tables(5, 9, 0), tables(12, 9, 0), tables(0)]);
+  expect([await watch.describe(v), await watch.describe(v), await watch.describe(v)]).toEqual([
+    'd.t1 lags by 9 versions, d.t0 lags by 5 versions and 1 more',
+    'd.t0 lags by 12 versions (growing), d.t1 lags by 9 versions (unchanged) and 1 more',
+    'd.t0 waits for new replicas',
+  ]);
+});
