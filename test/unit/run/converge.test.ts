@@ -211,7 +211,8 @@ describe('converge', () => {
       tablet_num: 5,
     });
     const fleet = new ModelFleet(desired, drained);
-    fleet.observe = async () => fleet.world;
+    const observe = vi.fn(async () => fleet.world);
+    fleet.observe = observe;
     const told: [string | null, string | null][] = [];
     const policy = {
       approved: null,
@@ -221,6 +222,30 @@ describe('converge', () => {
     const { problems } = await converge(desired, fleet, drained, everything, policy);
     expect(problems).toEqual([]);
     expect(told).toContainEqual([null, 'waiting until no tablet is left on 10.0.0.4/starrocks-be']);
+    // That machine tells how long the drain has lasted.
+    expect(observe).toHaveBeenLastCalledWith(drained, { machines: ['10.0.0.4'], answers: [] });
+  });
+
+  it('names the tables that lag while it waits for tablets, and when that wait fails', async () => {
+    const declared = (be_conf: string) =>
+      cluster([{ be_conf }, { be_conf }, { be_conf }], { timeouts: { ...three.timeouts, be_ready: 1 } });
+    const desired = declared('x');
+    const fleet = new ModelFleet(desired, meets(desired, deployed(declared(''))));
+    const { observe } = fleet;
+    const hasRestarted = () => fleet.done.some(({ kind }) => kind === 'activate');
+    fleet.observe = async () => withUnhealthy(await observe(), hasRestarted() ? 4 : 0);
+    const told: (string | null)[] = [];
+    const { problems } = await converge(desired, fleet, fleet.world, everything, {
+      approved: null,
+      onProgress: ({ doing }) => void told.push(doing),
+      signal: never,
+      tablets: {
+        describe: async () => 'shop.orders lags by 7 versions',
+        explain: async problem => ({ ...problem, hint: 'Pause the loads.' }),
+      },
+    });
+    expect(told).toContain('waiting until 10.0.0.2/starrocks-be may be restarted: shop.orders lags by 7 versions');
+    expect(problems).toMatchObject([{ code: 'E_NOT_READY', hint: 'Pause the loads.' }]);
   });
 
   it('begins no step after a cancellation', async () => {

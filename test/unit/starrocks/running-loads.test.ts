@@ -28,6 +28,13 @@ it('gives a load up at the limit, and does not wait for it again', async () => {
   expect([seen.reads, waits.overdue]).toEqual([1, 1]);
 });
 
+it('ends when the run is cancelled', async () => {
+  const waits = new LoadWaits({ limitMs: 600_000, leastMs: 0, pollMs: 0 });
+  const cancel = new AbortController();
+  await waits.wait(leader(['1']).read, { told: () => cancel.abort(), signal: cancel.signal });
+  expect(waits.overdue).toBe(0);
+});
+
 it('counts the transactions that are not committed yet, in the databases that still exist', async () => {
   const query = async (text: string) => {
     if (text === "SHOW PROC '/transactions'") return [{ DbId: '10004' }, { DbId: '99' }];

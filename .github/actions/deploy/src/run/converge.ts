@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
 import { next } from '../plan/next.ts';
-import { firstMemory, type GrowingMemory, type Request, type View, view } from '../world/situation.ts';
+import { firstMemory, type GrowingMemory, holders, type Request, type View, view } from '../world/situation.ts';
 import { type Next, type Postponed, type Step, stepTitle } from '../world/step.ts';
 import { nodeKey, type World } from '../world/world.ts';
 import { cancelledBefore } from './cancelled.ts';
@@ -115,7 +115,7 @@ class Rounds {
       ? cancelledBefore(`this was confirmed: ${decision.reason}`)
       : this.#waits.over(decision);
     if (over !== null && !signal.aborted) {
-      if (decision.days) return this.#ended([], decision.waiting ?? []);
+      if (decision.days) return this.#endedDraining(decision, v);
       if (decision.optional) return this.#spare([decision.reason]);
     }
     if (over !== null) {
@@ -134,6 +134,13 @@ class Rounds {
     await this.#look({ machines: this.#waits.machinesDue(this.#world, decision), answers: decision.hosts });
     this.#fresh = false;
     return null;
+  }
+
+  /** The machines of draining BEs tell how long their drains have lasted, and the wait has not asked them. */
+  async #endedDraining({ waiting = [] }: Wait, v: View): Promise<Convergence> {
+    const draining = holders(v).filter(({ row }) => row?.system_decommissioned === true);
+    await this.#look({ machines: [...new Set(draining.map(({ host }) => host.address))], answers: [] });
+    return this.#ended([], waiting);
   }
 
   async #wave(decision: Wave, v: View): Promise<Convergence | null> {

@@ -37,12 +37,14 @@ export class Machines implements Fleet {
   readonly connections: Connections;
   readonly #sessions: Sessions;
   readonly live: LiveCluster;
+  readonly #signal: AbortSignal | undefined;
 
   constructor({ desired, provenance, connection, password, parallelism, secrets, ...rest }: MachinesOptions) {
     const { cluster, files } = desired;
     const { service_secrets = {} } = rest;
     const { run, actor, commit, repository } = provenance;
     this.#declared = cluster.hosts;
+    this.#signal = connection.signal;
     this.#hosts = new Map(cluster.hosts.map(host => [host.address, host]));
     this.connections = new Connections({ cluster, connection, parallelism });
     this.#sessions = new Sessions(this.connections, {
@@ -147,7 +149,7 @@ export class Machines implements Fleet {
 
   async #apply(statement: Statement, told?: (progress: string) => void): Promise<void> {
     try {
-      await this.live.apply(statement, told);
+      await this.live.apply(statement, { told, signal: this.#signal });
     } catch (error) {
       // Without this, each further run would try the same in vain.
       if (statement.kind === 'setSettings' && error instanceof DeployError && error.problem.code === 'E_SETTING') {

@@ -34,7 +34,7 @@ import { type Ask, askFe, type FeOptions, observeCluster, observeFe, probe } fro
 import type { Account, SqlAccess } from './login.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { observeRunningJobs, type RunningJobs } from './running-jobs.ts';
-import { LoadWaits, readLoads } from './running-loads.ts';
+import { LoadWaits, readLoads, type Watcher } from './running-loads.ts';
 import { observeScarceTablets } from './scarce-tablets.ts';
 import { setLive } from './set-live.ts';
 import type { VolumeSettings } from './storage-volume.ts';
@@ -310,7 +310,7 @@ export class LiveCluster {
   }
 
   /** @throws DeployError E_NO_FE, or that of the statement */
-  async apply(statement: Statement, tell?: (progress: string) => void): Promise<void> {
+  async apply(statement: Statement, watcher?: Watcher): Promise<void> {
     const rows = await this.rows({ hosts: {}, cluster: unknown('') });
     const leader = rows.known ? (rows.value.leader ?? rows.value.asked) : null;
     if ('frontends' in statement) return this.#changeBlacklists(statement, rows);
@@ -319,7 +319,7 @@ export class LiveCluster {
         const found = await this.#askLeader(leader, sql => readLoads(sql, databases));
         return found.known ? found.value : null;
       };
-      return this.loadWaits.wait(read, tell);
+      return this.loadWaits.wait(read, watcher);
     }
     // An FE shows only its own settings.
     const isOfFe = statement.kind === 'setSettings' && statement.service === 'starrocks-fe';

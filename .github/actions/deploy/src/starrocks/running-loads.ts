@@ -31,6 +31,12 @@ export async function readLoads(sql: Sql, databases: readonly string[] | null): 
   return found;
 }
 
+/** Somebody who waits for an operation, and may cancel it. */
+export interface Watcher {
+  readonly told?: ((progress: string) => void) | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
 interface Timing {
   readonly limitMs: number;
   /** A query that an FE has just planned needs this long to reach its BEs, which then finish it before they exit. */
@@ -56,20 +62,21 @@ export class LoadWaits {
   /** @param read returns null if the leader does not answer */
   async wait(
     read: (databases: readonly string[] | null) => Promise<Loads | null>,
-    told?: (progress: string) => void,
+    { told, signal }: Watcher = {},
   ): Promise<void> {
     const { limitMs, leastMs, pollMs } = this.#timing;
     const began = performance.now();
-    const isLate = () => performance.now() - began >= limitMs;
+    const isOver = () => performance.now() - began >= limitMs || signal?.aborted === true;
     let first = await read(null);
-    while (first === null && !isLate()) first = await sleep(pollMs).then(() => read(null));
+    while (first === null && !isOver()) first = await sleep(pollMs).then(() => read(null));
     let left = only(first ?? new Map(), id => !this.#overdue.has(id));
-    while (left.size > 0 && !isLate()) {
+    while (left.size > 0 && !isOver()) {
       await sleep(pollMs);
       const before = new Set(idsOf(left));
       left = only((await read([...left.keys()])) ?? left, id => before.has(id));
-      if (left.size > 0 && performance.now() - began > leastMs) told?.(`${plural(idsOf(left).length, 'load')} left`);
+      if (left.size > 0 && performance.now() - began >= leastMs) told?.(`${plural(idsOf(left).length, 'load')} left`);
     }
+    if (signal?.aborted === true) return;
     for (const id of idsOf(left)) this.#overdue.add(id);
     await sleep(Math.max(0, began + leastMs - performance.now()));
   }
