@@ -3,12 +3,19 @@ import type { RunReport } from '#deploy/report/run-report.ts';
 import { clusterYaml } from '../e2e/cluster-yaml.ts';
 import { copyCommand } from '../e2e/copy-command.ts';
 import { Project } from '../e2e/project.ts';
+import { query } from '../faults/ask.ts';
 import { labAvailable } from '../lab/available.ts';
+import { must } from '../lab/hardship.ts';
+import type { Variables } from '../lab/host.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
+import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
+import { median, rounds } from './median.ts';
 
-/** Milliseconds until ports open: as quick as the stand-in is by itself, and as real FEs were seen to (10 to 16 s). */
-const PACES = [1500, 13_000];
+/** Milliseconds until ports open, as real FEs were seen to (10 to 16 s). */
+const REAL_PACE = 13_000;
+/** The first is as quick as the stand-in is by itself. */
+const PACES = [1500, REAL_PACE];
 
 /**
  * The first bootstrap of 3 FE + 3 BE on real machines, beside the same machines started by hand all at once: how long it
@@ -21,43 +28,88 @@ export async function bootstrapLab(): Promise<string[]> {
   const told: string[] = [];
   for (const pace of PACES) {
     told.push(`FEs that take ${pace} ms`);
-    told.push(...(await onNewMachines(pace, false, byHand)));
-    told.push(...(await onNewMachines(pace, false, deploy)));
-    told.push(...(await onNewMachines(pace, true, deploy)));
+    const played = { version: '3.3.18', env: { STANDIN_START_MS: String(pace) }, password: false };
+    told.push(`  by hand: ${(await onNewMachines(played, byHand)).toFixed(1)} s`);
+    for (const password of [false, true]) {
+      const lines = await onNewMachines({ ...played, password }, deploy);
+      told.push(...lines.map(line => `  ${password ? 'with a password, ' : ''}${line}`));
+    }
   }
   return told;
 }
 
-async function onNewMachines(
-  pace: number,
-  password: boolean,
-  measure: (project: Project, lab: Lab) => Promise<string[]>,
-): Promise<string[]> {
+/** The same at the pace of real StarRocks, or on it: the steps of the deploy, and when it takes its first table. */
+export async function* firstDeploy(): AsyncGenerator<string> {
+  const available = await labAvailable();
+  if (!available.ok) return yield `not measured: ${available.why}`;
+  const cluster = { version: storyRelease('4.1.8'), env: { STANDIN_START_MS: String(REAL_PACE) }, password: false };
+  const ratios: number[] = [];
+  for (const round of rounds(3)) {
+    const plain = await onNewMachines(cluster, byHand);
+    const { report, refusals } = await onNewMachines(cluster, async (project, lab) => ({
+      report: await project.run('deploy'),
+      refusals: await refusalsOfTable(lab),
+    }));
+    const after = (time: string | null): number => (Date.parse(time ?? '') - Date.parse(report.started)) / 1000;
+    const ours = after(report.ended);
+    ratios.push(ours / plain);
+    yield `round ${round}: by hand ${plain.toFixed(1)} s; deploy: ${report.outcome} in ${ours.toFixed(1)} s`;
+    for (const { title, started, ended } of report.steps)
+      yield `  ${after(started).toFixed(1)} to ${after(ended).toFixed(1)} s: ${title}`;
+    if (refusals.length > 0) yield `  CREATE TABLE then failed ${refusals.length} times, 0.5 s apart: ${refusals[0]}`;
+  }
+  yield `a first deploy: ${median(ratios.sort((a, b) => a - b)).toFixed(2)} times the start of all at once by hand (median)`;
+}
+
+interface NewCluster {
+  readonly version: string;
+  /** For the stand-in. */
+  readonly env: Variables;
+  readonly password: boolean;
+}
+
+async function onNewMachines<T>(
+  { version, env, password }: NewCluster,
+  measure: (project: Project, lab: Lab) => Promise<T>,
+): Promise<T> {
   const lab = await startLab({ hosts: 3, docker: true });
   const project = new Project(lab.privateKey);
   try {
-    await importStarRocks(lab, '3.3.18', { STANDIN_START_MS: String(pace) });
+    await importStarRocks(lab, version, env);
     project.env = password ? { STARROCKS_PASSWORD: 'a long one' } : {};
-    project.compile(clusterYaml(lab, { password }));
-    const told = await measure(project, lab);
-    return told.map(line => `  ${password ? 'with a password, ' : ''}${line}`);
+    project.compile(clusterYaml(lab, { version, password }));
+    return await measure(project, lab);
   } finally {
     project.remove();
     await lab.stop();
   }
 }
 
-async function byHand(project: Project, { hosts }: Lab): Promise<string[]> {
+/** Returns the seconds until `status` finds the cluster as declared. */
+async function byHand(project: Project, { hosts }: Lab): Promise<number> {
   const start = performance.now();
-  const begin = async (host: Lab['hosts'][number]): Promise<void> => {
-    const { code, stderr } = await host.run(
-      `${copyCommand(project, host)} && cd ${host.deployDir} && docker compose up -d`,
-    );
-    if (code !== 0) throw new Error(stderr);
-  };
-  await Promise.all(hosts.map(begin));
+  await Promise.all(
+    hosts.map(host => must(host, `${copyCommand(project, host)} && cd ${host.deployDir} && docker compose up -d`)),
+  );
   while ((await project.run('status')).outcome !== 'converged') await sleep(200);
-  return [`by hand: ${((performance.now() - start) / 1000).toFixed(1)} s`];
+  return (performance.now() - start) / 1000;
+}
+
+/** Tries to make a table for up to two minutes. Returns why StarRocks refused it, once for each time. */
+async function refusalsOfTable(lab: Lab): Promise<string[]> {
+  const sql = (statement: string) => query(lab.host(0).address, statement, { limitMs: 60_000 });
+  await sql('CREATE DATABASE sales');
+  const refusals: string[] = [];
+  while (refusals.length < 240) {
+    try {
+      await sql('CREATE TABLE sales.orders (id BIGINT) DISTRIBUTED BY HASH (id) BUCKETS 3');
+      break;
+    } catch (error) {
+      refusals.push(String(error));
+      await sleep(500);
+    }
+  }
+  return refusals;
 }
 
 async function deploy(project: Project): Promise<string[]> {

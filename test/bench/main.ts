@@ -2,7 +2,7 @@
  * `npm run bench [-- NAME …]`: the project's figures, as ratios and counts of one run. Nothing here is asserted.
  */
 import { aroundBackup } from './around-backup.ts';
-import { bootstrapLab } from './bootstrap-lab.ts';
+import { bootstrapLab, firstDeploy } from './bootstrap-lab.ts';
 import { bootstrapSandbox } from './bootstrap-sandbox.ts';
 import { checkBackup } from './check-backup.ts';
 import { compileMany } from './compile-many.ts';
@@ -13,14 +13,18 @@ import { liveSettings } from './live-settings.ts';
 import { planMany } from './plan-many.ts';
 import { provePlans } from './prove-plans.ts';
 import { rollouts } from './rollouts.ts';
+import { changeOfRelease, restartsOfBackends } from './under-writes.ts';
 
-const benches: Readonly<Record<string, () => Promise<string[]>>> = {
+const benches: Readonly<Record<string, () => Promise<string[]> | AsyncIterable<string>>> = {
   compile: compileMany,
   'known-hosts': lookUpHosts,
   plan: planMany,
   prove: provePlans,
   files: deployFiles,
   rollouts,
+  'be-restarts': restartsOfBackends,
+  'patch-release': changeOfRelease,
+  'first-deploy': firstDeploy,
   settings: liveSettings,
   kills: killedRuns,
   'backup-check': checkBackup,
@@ -35,5 +39,5 @@ if (unknown.length > 0) throw new Error(`no bench is called ${unknown.join(', ')
 for (const [name, bench] of Object.entries(benches)) {
   if (wanted.length > 0 && !wanted.includes(name)) continue;
   process.stdout.write(`${name}\n`);
-  for (const line of await bench()) process.stdout.write(`  ${line}\n`);
+  for await (const line of await bench()) process.stdout.write(`  ${line}\n`);
 }

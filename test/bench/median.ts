@@ -15,3 +15,7 @@ export const median = (sorted: readonly number[]): number => sorted[Math.floor(s
 /** `0.512 s (0.498 to 0.611)`. */
 export const shown = (sorted: readonly number[]): string =>
   `${median(sorted).toFixed(3)} s (${sorted[0]?.toFixed(3)} to ${sorted.at(-1)?.toFixed(3)})`;
+
+/** Numbers the rounds of a slow benchmark from 1 on. `BENCH_ROUNDS` replaces their usual count. */
+export const rounds = (usual: number): number[] =>
+  Array.from({ length: Number(process.env['BENCH_ROUNDS'] ?? usual) }, (_, at) => at + 1);

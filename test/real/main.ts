@@ -1,6 +1,7 @@
 /**
  * `npm run test:real -- --release 4.1.8 [--next 4.2.0] [--images FOLDER] [--shard 1/3] [--record] [STORY …]`: the stories of the
- * lab on real StarRocks. test/README.md has the details.
+ * lab on real StarRocks. With `--bench NAME`, which may be repeated, it runs these benchmarks instead. test/README.md has the
+ * details.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -17,7 +18,14 @@ import { unpack } from './unpack.ts';
 
 const text = { type: 'string' } as const;
 const { values, positionals } = parseArgs({
-  options: { release: text, next: text, images: text, shard: text, record: { type: 'boolean', default: false } },
+  options: {
+    release: text,
+    next: text,
+    images: text,
+    shard: text,
+    bench: { ...text, multiple: true },
+    record: { type: 'boolean', default: false },
+  },
   allowPositionals: true,
 });
 const release = values.release ?? RECOMMENDED;
@@ -46,7 +54,11 @@ if (values.record && seriesOf(release) !== seriesOf(RECORDED_RELEASE))
   refuse(
     `The recorded answers are those of ${seriesOf(RECORDED_RELEASE)}, so --record needs a release of that series.`,
   );
-const chosen = chosenStories();
+const shard = values.shard === undefined ? [] : [`--shard=${values.shard}`];
+const script =
+  values.bench === undefined
+    ? ['test:lab', '--', ...shard, ...chosenStories().map(fileOf)]
+    : ['bench', '--', ...values.bench];
 const lab = await labAvailable();
 if (!lab.ok) refuse(`No lab can run here: ${lab.why}.`);
 
@@ -56,8 +68,7 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => u
 try {
   for (const one of next === null ? [release] : [release, next])
     for (const kind of KINDS) await unpack({ kind, release: one, source }, run.folder);
-  const shard = values.shard === undefined ? [] : [`--shard=${values.shard}`];
-  const { status } = spawnSync('npm', ['run', '--silent', 'test:lab', '--', ...shard, ...chosen.map(fileOf)], {
+  const { status } = spawnSync('npm', ['run', '--silent', ...script], {
     stdio: 'inherit',
     // One cluster at a time.
     env: { ...process.env, LAB: 'required', TEST_WORKERS: '1', [REAL_RUN_VARIABLE]: JSON.stringify(run) },

@@ -28,6 +28,10 @@ export class Exit {
   #hasBegun = false;
   #told = (): void => undefined;
 
+  get hasBegun(): boolean {
+    return this.#hasBegun;
+  }
+
   /** Returns whether the BE is shutting down, for an answer to a heartbeat. */
   tellLeader(): boolean {
     this.#told();

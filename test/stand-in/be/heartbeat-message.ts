@@ -8,6 +8,7 @@ export interface Heartbeat {
   /** Number of the leadership; a BE obeys the highest. */
   readonly epoch: number;
   readonly leader: string;
+  readonly rpc_port: number;
   /** The host by which the FEs know this BE. */
   readonly backend_host: string;
   /** How this node is registered; older leaders do not say it. */

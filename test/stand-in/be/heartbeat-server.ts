@@ -30,6 +30,8 @@ export interface BackendProcess {
   readonly settings: readonly Setting[];
   readonly live: LiveConfig;
   readonly exit: Exit;
+  /** The last heartbeat that it has accepted. */
+  heartbeat: Heartbeat | null;
 }
 
 /**
@@ -37,14 +39,14 @@ export interface BackendProcess {
  * (heartbeat_server.cpp).
  */
 export function serveHeartbeats(be: BackendProcess): Promise<readonly Server[]> {
-  let leader: { readonly host: string; readonly epoch: number; readonly token: string } | null = null;
   let localhost = be.host;
   let clusterId = readClusterId(be.storage);
   // A new disk of a BE that has a cluster gets the id at once (_is_all_cluster_id_exist in storage_engine.cpp).
   const added = be.storage.filter(one => one.empty);
   if (clusterId !== null && be.type === 'BE') writeClusterId(added, clusterId, be.release);
   const refusal = (beat: Heartbeat): string | null => {
-    if (leader !== null && beat.leader !== leader.host && beat.epoch <= leader.epoch) return 'Out-dated epoch';
+    const last = be.heartbeat;
+    if (last !== null && beat.leader !== last.leader && beat.epoch <= last.epoch) return 'Out-dated epoch';
     if (clusterId !== null && beat.cluster_id !== clusterId) return 'Unmatched cluster id';
     if (beat.node_type !== undefined && beat.node_type !== be.type && comparesNodeTypes(be.release)) {
       return `expect to be ${beat.node_type} but actually ${be.type},Unmatched node type!`;
@@ -52,7 +54,7 @@ export function serveHeartbeats(be: BackendProcess): Promise<readonly Server[]> 
     const strange = localhost === beat.backend_host ? null : strangeHost(beat.backend_host, localhost, be.host);
     if (strange !== null) return strange;
     localhost = beat.backend_host;
-    if (leader !== null && beat.token !== leader.token) return 'Unmatched token';
+    if (last !== null && beat.token !== last.token) return 'Unmatched token';
     return null;
   };
   const answer = (beat: Heartbeat): HeartbeatAnswer => {
@@ -60,7 +62,7 @@ export function serveHeartbeats(be: BackendProcess): Promise<readonly Server[]> 
     if (error !== null) return { error };
     if (clusterId === null && be.type === 'BE') writeClusterId(be.storage, beat.cluster_id, be.release);
     clusterId = beat.cluster_id;
-    leader = { host: beat.leader, epoch: beat.epoch, token: beat.token };
+    be.heartbeat = beat;
     return report(be);
   };
   return listenJsonLines(be.addresses, be.ports.heartbeat_port, peer => {

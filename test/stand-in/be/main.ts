@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer, type Server } from 'node:net';
 import { totalmem } from 'node:os';
+import { text } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
 import { now } from '../process/clock.ts';
 import { MissingVariable, readConf } from '../process/conf-file.ts';
@@ -10,12 +11,14 @@ import { boundAddresses, ownAddress } from '../process/own-address.ts';
 import { sleep } from '../process/pace.ts';
 import { buildName, readRelease } from '../process/release.ts';
 import { listen } from '../wire/json-lines.ts';
+import { loadRequest } from '../wire/load-request.ts';
 import { changedSettings, judgeBeConf, LiveConfig } from './be-config.ts';
 import { Exit } from './exit.ts';
 import type { NodeType } from './heartbeat-message.ts';
 import { type BackendProcess, serveHeartbeats } from './heartbeat-server.ts';
 import { beMetrics } from './metrics.ts';
 import { openStorage, type StoragePath } from './storage.ts';
+import { streamLoad } from './stream-load.ts';
 
 /** A BE starts faster than an FE. */
 const startMs = Number(process.env['STANDIN_START_MS'] ?? '1500') / 3;
@@ -124,6 +127,7 @@ async function main(): Promise<void> {
     settings: changedSettings(conf),
     live: new LiveConfig(conf, release),
     exit: new Exit(),
+    heartbeat: null,
   };
   log('INFO', ` version ${buildName(be.release)}`, 'daemon.cpp:366');
   for (const [at, step] of STEPS.entries()) log('INFO', `${type} start step ${at + 1}: ${step} successfully`);
@@ -151,7 +155,9 @@ async function openPorts(be: BackendProcess, arrow: number): Promise<readonly Se
 }
 
 function httpServer(be: BackendProcess): ReturnType<typeof createHttpServer> {
-  return createHttpServer((request, response) => {
+  return createHttpServer(async (request, response) => {
+    const load = loadRequest(request);
+    if (load !== null) return void response.end(await streamLoad(be, load, await text(request).catch(() => '')));
     const path = request.url?.split('?')[0];
     if (path === '/metrics') {
       response.writeHead(200, { 'Content-Type': 'text/plain; version=0.0.4' });

@@ -122,6 +122,7 @@ async function askBackend(fe: FrontendProcess, be: Backend): Promise<Seen | Fail
     token: fe.version.token,
     epoch: fe.replication.position.term,
     leader: fe.me.host,
+    rpc_port: fe.config.port('rpc_port'),
     backend_host: be.host,
     ...(comparesNodeTypes(fe.release) && { node_type: be.kind === 'backend' ? 'BE' : 'CN' }),
   };

@@ -3,12 +3,13 @@ import { addressOf } from '../process/host-names.ts';
 import { buildName, isAtLeast } from '../process/release.ts';
 import { imageFolders, probesAskForLogin } from '../releases.ts';
 import { listen } from '../wire/json-lines.ts';
-import { passwordHash } from '../wire/mysql-packets.ts';
+import { basicLogin, loadRequest } from '../wire/load-request.ts';
 import type { FrontendProcess } from './frontend-process.ts';
 import { isExiting } from './graceful-exit.ts';
 import { STARMGR } from './metadata.ts';
 import { feMetrics } from './metrics.ts';
 import { reachFrontends } from './silence.ts';
+import { coordinator, mayLogIn } from './stream-load.ts';
 
 interface Reply {
   readonly status: number;
@@ -17,7 +18,7 @@ interface Reply {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** Serves http_port for health checks, metrics, joining FEs and the leader's heartbeat. */
+/** Serves http_port for health checks, metrics, loads, joining FEs and the leader's heartbeat. */
 export async function serveHttp(fe: FrontendProcess): Promise<void> {
   const metrics = feMetrics(fe);
   for (const address of fe.addresses) {
@@ -25,6 +26,8 @@ export async function serveHttp(fe: FrontendProcess): Promise<void> {
       if (request.url?.startsWith('/api/show_meta_info')) await reachFrontends(fe);
       send(response, reply(fe, request, metrics));
     });
+    // An FE never asks for the body of a load.
+    server.on('checkContinue', (request, response) => server.emit('request', request, response));
     server.keepAliveTimeout = 0;
     await listen(server as unknown as Parameters<typeof listen>[0], fe.config.port('http_port'), address);
   }
@@ -39,10 +42,9 @@ function send(response: ServerResponse, { status, type, body, headers }: Reply):
 function reply(fe: FrontendProcess, request: IncomingMessage, metrics: () => string): Reply {
   const url = new URL(request.url ?? '/', 'http://fe');
   const from = request.socket.remoteAddress ?? '';
-  if (/^\/(api\/|metrics$)/.test(url.pathname) && !mayProbe(fe, request, url.searchParams.get('token'))) {
-    const headers = { 'www-authenticate': 'Basic realm=""' };
-    return { status: 401, type: 'text/html', body: 'Need auth information.', headers };
-  }
+  if (/^\/(api\/|metrics$)/.test(url.pathname) && !mayProbe(fe, request, url.searchParams.get('token')))
+    return NO_LOGIN;
+  if (loadRequest(request) !== null) return redirect(fe, request);
   switch (url.pathname) {
     case '/api/bootstrap':
       return bootstrap(fe, url.searchParams.get('token'));
@@ -66,9 +68,28 @@ function reply(fe: FrontendProcess, request: IncomingMessage, metrics: () => str
 /** Other FEs show the cluster's token. Everybody else must log in, if this release asks for that. */
 function mayProbe(fe: FrontendProcess, request: IncomingMessage, token: string | null): boolean {
   if (!fe.config.isOn('enable_http_auth') || !probesAskForLogin(fe.release) || token === fe.version.token) return true;
-  const [, encoded = ''] = /^Basic (.*)$/.exec(request.headers.authorization ?? '') ?? [];
-  const [, user = '', password = ''] = /^([^:]*):(.*)$/s.exec(Buffer.from(encoded, 'base64').toString()) ?? [];
-  return fe.replication.state?.users[user]?.password_hash === passwordHash(password);
+  return mayLogIn(fe, basicLogin(request));
+}
+
+const NO_LOGIN: Reply = {
+  status: 401,
+  type: 'text/html',
+  body: 'Need auth information.',
+  headers: { 'www-authenticate': 'Basic realm=""' },
+};
+
+/** LoadAction.java */
+function redirect(fe: FrontendProcess, request: IncomingMessage): Reply {
+  if (!mayLogIn(fe, basicLogin(request))) return NO_LOGIN;
+  const failed = (why: string): Reply => {
+    const Message = `class com.starrocks.common.DdlException: ${why}`;
+    return { status: 200, type: 'application/json', body: JSON.stringify({ Status: 'FAILED', Message }) };
+  };
+  if (request.headers.expect === undefined) return failed('There is no 100-continue header');
+  const node = coordinator(fe);
+  if (node === null) return failed('No backend alive.');
+  const headers = { location: `http://${node}${request.url}`, connection: 'close' };
+  return { status: 307, type: 'text/html', body: '', headers };
 }
 
 function bootstrap(fe: FrontendProcess, token: string | null): Reply {

@@ -1,11 +1,14 @@
 import { addressOf } from '../process/host-names.ts';
 import { listenJsonLines, type Peer } from '../wire/json-lines.ts';
+import type { LoadRequest } from '../wire/load-request.ts';
 import type { FrontendProcess } from './frontend-process.ts';
 import type { Image } from './metadata.ts';
 import { type Asker, executeForwarded, type Result } from './session.ts';
 import { SqlError } from './sql-error.ts';
+import { commitLoad } from './stream-load.ts';
 
 export type RpcQuestion =
+  | { readonly kind: 'load'; readonly cluster_id: string; readonly load: LoadRequest; readonly rows: readonly number[] }
   | { readonly kind: 'forward'; readonly cluster_id: string; readonly by: Asker; readonly sql: string }
   | { readonly kind: 'setConfig'; readonly cluster_id: string; readonly key: string; readonly value: string }
   | {
@@ -21,7 +24,7 @@ export type RpcAnswer =
   | { readonly refused: true }
   | { readonly notLeader: true };
 
-/** Serves rpc_port: statements that other FEs forward, and messages of the leader to every FE. */
+/** Serves rpc_port: statements that other FEs forward, loads of BEs, and messages of the leader to every FE. */
 export async function serveRpc(fe: FrontendProcess): Promise<void> {
   await listenJsonLines(fe.addresses, fe.config.port('rpc_port'), peer => {
     peer.onMessage(message => {
@@ -33,10 +36,12 @@ export async function serveRpc(fe: FrontendProcess): Promise<void> {
 async function answer(fe: FrontendProcess, peer: Peer, question: RpcQuestion): Promise<RpcAnswer> {
   const { replication } = fe;
   const isMember = replication.state?.frontends.some(other => addressOf(other.host) === peer.address) === true;
-  if (!isMember || question.cluster_id !== fe.me.cluster_id) return { refused: true };
+  if (question.kind === 'load' && !replication.isLeader) return { notLeader: true };
+  if (!(isMember || question.kind === 'load') || question.cluster_id !== fe.me.cluster_id) return { refused: true };
   try {
     if (question.kind === 'forward') return await forwarded(fe, question.by, question.sql);
-    if (question.kind === 'setConfig') fe.config.set(question.key, question.value);
+    if (question.kind === 'load') await commitLoad(fe, question.load, question.rows);
+    else if (question.kind === 'setConfig') fe.config.set(question.key, question.value);
     else fe.metadata.writeImage(question.image, question.folders);
     return { result: null, journal_index: replication.position.index };
   } catch (error) {

@@ -1,0 +1,102 @@
+/**
+ * `steady-statements.ts FE …`: the process of `underSteadyClient`. It repeats no statement, and shares no code with the
+ * probes of a deploy, whose figures it checks.
+ */
+import { once } from 'node:events';
+import { type IncomingMessage, request } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Connection, createConnection } from 'mysql2/promise';
+import { CLIENT_DATABASE } from '../e2e/writing-client.ts';
+import type { Kind, Sent } from './steady-client.ts';
+
+const EACH_MS = 1000 / 3;
+const ANSWER_MS = 20_000;
+const frontends = process.argv.slice(2);
+
+/** Stays with one FE while that takes connections, as a driver does that knows all of them. */
+function anyFrontend(): <T>(open: (host: string) => Promise<T>) => Promise<T> {
+  let turn = 0;
+  return async open => {
+    for (let left = frontends.length; ; left -= 1) {
+      try {
+        return await open(frontends[turn % frontends.length] ?? '');
+      } catch (error) {
+        turn += 1;
+        if (left === 1 || (error as NodeJS.ErrnoException).code !== 'ECONNREFUSED') throw error;
+      }
+    }
+  };
+}
+
+/** Keeps its connection until that breaks, as a pool does. */
+function session(): (sql: string) => Promise<void> {
+  const atAnyFrontend = anyFrontend();
+  let connection: Connection | null = null;
+  const connect = async (host: string): Promise<Connection> => {
+    const opened = await createConnection({ host, port: 9030, user: 'root', connectTimeout: ANSWER_MS });
+    opened.on('error', () => {
+      if (connection === opened) connection = null;
+    });
+    return opened;
+  };
+  return async sql => {
+    connection ??= await atAnyFrontend(connect);
+    await connection.query({ sql, timeout: ANSWER_MS }).catch(error => {
+      if (error.sqlMessage === undefined) {
+        connection?.destroy();
+        connection = null;
+      }
+      throw error;
+    });
+  };
+}
+
+async function put(
+  url: string,
+  body: string,
+): Promise<{ readonly location: string | undefined; readonly answer: string }> {
+  const headers = { expect: '100-continue', 'content-length': body.length };
+  const signal = AbortSignal.timeout(ANSWER_MS);
+  const sent = request(url, { method: 'PUT', auth: 'root:', headers, agent: false, signal });
+  sent.on('continue', () => sent.end(body)).on('error', () => undefined);
+  try {
+    const [response] = (await once(sent, 'response')) as [IncomingMessage];
+    return { location: response.headers.location, answer: await text(response) };
+  } finally {
+    sent.destroy();
+  }
+}
+
+function loader(): (row: number) => Promise<void> {
+  const atAnyFrontend = anyFrontend();
+  return async row => {
+    const path = `/api/${CLIENT_DATABASE}/stock/_stream_load`;
+    const first = await atAnyFrontend(host => put(`http://${host}:8030${path}`, `${row}\n`));
+    const { answer } = first.location === undefined ? first : await put(first.location, `${row}\n`);
+    const { Status, Message } = JSON.parse(answer);
+    if (Status !== 'Success' && Status !== 'Publish Timeout') throw new Error(Message ?? answer);
+  };
+}
+
+async function keepSending(kind: Kind, send: (row: number) => Promise<void>): Promise<void> {
+  for (let row = 1; ; row += 1) {
+    const begin = Date.now();
+    const error = await send(row).then(
+      () => null,
+      (failure: Error) => failure.message || String(failure),
+    );
+    process.send?.({ kind, begin, end: Date.now(), error } satisfies Sent);
+    await sleep(Math.max(0, begin + EACH_MS - Date.now()));
+  }
+}
+
+process.on('disconnect', () => process.exit());
+const [read, insert] = [session(), session()];
+await Promise.all([
+  keepSending('reads', row =>
+    read(`SELECT COUNT(DISTINCT id) AS found FROM ${CLIENT_DATABASE}.stock WHERE id <= ${row}`),
+  ),
+  keepSending('INSERTs', row => insert(`INSERT INTO ${CLIENT_DATABASE}.orders VALUES (${row})`)),
+  keepSending('loads', loader()),
+]);

@@ -1,0 +1,191 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { interruptionText } from '#deploy/report/interruption-text.ts';
+import type { RunReport } from '#deploy/report/run-report.ts';
+import type { RunInput } from '#deploy/run/start.ts';
+import { tabletTotals } from '#deploy/starrocks/rows.ts';
+import { clusterYaml } from '../e2e/cluster-yaml.ts';
+import { Project } from '../e2e/project.ts';
+import { WritingClient } from '../e2e/writing-client.ts';
+import { ask } from '../faults/ask.ts';
+import { labAvailable } from '../lab/available.ts';
+import { must } from '../lab/hardship.ts';
+import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
+import { isReal, patience, storyRelease, storyReleases } from '../lab/real-images.ts';
+import { importReleases, importStarRocks } from '../lab/starrocks-images.ts';
+import { median, rounds } from './median.ts';
+import { failuresText, KINDS, longestPause, type Sent, underSteadyClient } from './steady-client.ts';
+
+/** How long a wait by hand may take. */
+const LIMIT_MS = patience(60_000);
+
+interface Stage {
+  readonly lab: Lab;
+  readonly project: Project;
+}
+
+/** A rollout, and what the client beside it has met. */
+interface Measured {
+  readonly isWhole: boolean;
+  readonly seconds: number;
+  readonly sent: readonly Sent[];
+}
+
+interface Deployed extends Measured {
+  readonly report: RunReport;
+  /** Seconds that the plan expected. */
+  readonly estimate: number;
+}
+
+/** A rolling restart of three BEs under steady writes, beside `docker restart` of one after the other. */
+export function restartsOfBackends(): AsyncGenerator<string> {
+  return onCluster([storyRelease('4.1.8')], async function* (stage) {
+    const [ours, plain]: [Deployed[], Measured[]] = [[], []];
+    for (const round of rounds(5)) {
+      const run = await deployed(stage, 'restart', { service: 'starrocks-be', reason: 'a benchmark' });
+      yield* runLines(`round ${round}`, run);
+      const byHand = await restartedByHand(stage.lab);
+      yield* measuredLines(`round ${round}, the plain way`, byHand);
+      ours.push(run);
+      plain.push(byHand);
+    }
+    yield `a rolling restart of all BEs: ${totalText(ours)}`;
+    yield `the plain way: ${totalText(plain)}`;
+    yield `ours takes ${(usualSeconds(ours) / usualSeconds(plain)).toFixed(2)} times as long`;
+    yield estimateText(ours);
+  });
+}
+
+/** A change to the next patch release under steady writes. Every second round goes back. */
+export function changeOfRelease(): AsyncGenerator<string> {
+  const releases = storyReleases('4.1.8', '4.1.9');
+  return onCluster(releases, async function* (stage) {
+    const runs: Deployed[] = [];
+    for (const round of rounds(1)) {
+      const version = releases[round % 2] ?? '';
+      declare(stage, version);
+      const run = await deployed(stage, 'deploy', { checkWrites: true });
+      yield* runLines(`round ${round}, to ${version}`, run);
+      runs.push(run);
+    }
+    yield `a change of the patch release: ${totalText(runs)}`;
+    yield `failed at BEs: ${failuresText(runs.flatMap(sentAtBackends))}`;
+    yield estimateText(runs);
+  });
+}
+
+/** Runs `work` on a new cluster of three FEs and three BEs that has the tables of the client. */
+async function* onCluster(
+  releases: readonly [string] | readonly [string, string],
+  work: (stage: Stage) => AsyncGenerator<string>,
+): AsyncGenerator<string> {
+  const available = await labAvailable();
+  if (!available.ok) return yield `not measured: ${available.why}`;
+  const lab = await startLab({ hosts: 3, docker: true });
+  const stage = { lab, project: new Project(lab.privateKey) };
+  try {
+    await (releases.length === 1 ? importStarRocks(lab, releases[0]) : importReleases(lab, releases));
+    declare(stage, releases[0]);
+    const [problem] = (await stage.project.run('deploy')).problems;
+    if (problem !== undefined) throw new Error(problem.message);
+    (await WritingClient.begin(lab.hosts)).stop();
+    yield isReal ? `StarRocks ${releases[0]}` : 'the stand-in, whose periods are shorter than the plan expects';
+    yield* work(stage);
+  } finally {
+    stage.project.remove();
+    await lab.stop();
+  }
+}
+
+function declare({ lab, project }: Stage, version: string): void {
+  project.compile(clusterYaml(lab, { version }));
+  project.commit(version);
+}
+
+async function deployed({ lab, project }: Stage, mode: RunInput['mode'], input: Partial<RunInput>): Promise<Deployed> {
+  await settle(lab);
+  const { timeline } = await project.run(mode, { ...input, dryRun: true });
+  const [[report, seconds], sent] = await underSteadyClient(lab.hosts, () => timed(project.run(mode, input)));
+  const estimate = Math.max(0, ...timeline.map(({ to }) => to));
+  return { isWhole: report.outcome === 'changed', seconds, sent, report, estimate };
+}
+
+async function restartedByHand(lab: Lab): Promise<Measured> {
+  await settle(lab);
+  const restartAll = async (): Promise<boolean> => {
+    for (const host of lab.hosts) if (!((await until(() => isHealthy(lab))) && (await restarted(host)))) return false;
+    return true;
+  };
+  const [[isWhole, seconds], sent] = await underSteadyClient(lab.hosts, () => timed(restartAll()));
+  return { isWhole, seconds, sent };
+}
+
+/** Returns whether the leader showed the BE alive again in time. */
+async function restarted(host: LabHost): Promise<boolean> {
+  const row = async () => (await ask(host.address, 'SHOW BACKENDS'))?.find(({ IP }) => IP === host.address);
+  const before = (await row())?.['LastStartTime'];
+  await must(host, 'docker restart starrocks-be');
+  return until(async () => {
+    const now = await row();
+    return now?.['Alive'] === 'true' && now['LastStartTime'] !== before;
+  });
+}
+
+/** Each rollout begins with healthy tablets, which they become soonest while nobody writes. */
+async function settle(lab: Lab): Promise<void> {
+  if (!(await until(() => isHealthy(lab)))) throw new Error('The tablets stay unhealthy, although nobody writes.');
+}
+
+const isHealthy = async (lab: Lab): Promise<boolean> =>
+  tabletTotals((await ask(lab.host(0).address, "SHOW PROC '/statistic'")) ?? []).unhealthy_tablets === 0;
+
+async function until(holds: () => Promise<boolean>): Promise<boolean> {
+  for (const late = performance.now() + LIMIT_MS; performance.now() < late; await sleep(500))
+    if (await holds()) return true;
+  return false;
+}
+
+async function timed<T>(work: Promise<T>): Promise<[result: T, seconds: number]> {
+  const start = performance.now();
+  return [await work, (performance.now() - start) / 1000];
+}
+
+/** Returns the statements that ended while the node that the run had last begun to change was a BE. */
+function sentAtBackends({ report, sent }: Deployed): Sent[] {
+  const steps = report.steps.filter(({ title }) => /^(up|down)grade /.test(title));
+  const changing = (at: number) => steps.findLast(({ started }) => Date.parse(started ?? '') <= at)?.service;
+  return sent.filter(({ end }) => changing(end) === 'starrocks-be');
+}
+
+function measuredLines(name: string, { isWhole, seconds, sent }: Measured): string[] {
+  const failed = sent.filter(({ error }) => error !== null);
+  const pauses = KINDS.map(kind => `${kind} ${longestPause(sent, kind).toFixed(1)} s`);
+  const firsts = KINDS.flatMap(kind => failed.filter(one => one.kind === kind).slice(0, 3));
+  return [
+    `${name}: ${isWhole ? 'ended' : 'DID NOT END'} after ${seconds.toFixed(0)} s`,
+    `  the client: failed ${failuresText(sent)}; longest pauses: ${pauses.join(', ')}`,
+    ...firsts.map(({ kind, end, error }) => `    ${new Date(end).toISOString()} ${kind}: ${error?.slice(0, 160)}`),
+  ];
+}
+
+function runLines(name: string, run: Deployed): string[] {
+  const { interruption, problems, steps } = run.report;
+  return [
+    ...measuredLines(name, run),
+    ...(interruption === undefined ? [] : [`  the report: ${interruptionText(interruption)}`]),
+    ...problems.map(({ code, message }) => `  ${code}: ${message}`),
+    ...(run.sent.some(({ error }) => error !== null) ? steps.map(step => `    ${step.started} ${step.title}`) : []),
+  ];
+}
+
+const usualSeconds = (all: readonly Measured[]): number => median(all.map(one => one.seconds).sort((a, b) => a - b));
+
+const totalText = (all: readonly Measured[]): string =>
+  `${all.filter(one => one.isWhole).length} of ${all.length} ended in one run, in ${usualSeconds(all).toFixed(0)} s (median); failed ${failuresText(all.flatMap(one => one.sent))}`;
+
+function estimateText(runs: readonly Deployed[]): string {
+  const each = runs.map(({ estimate, seconds }) => {
+    const off = Math.round((100 * (estimate - seconds)) / seconds);
+    return `${estimate} s for ${seconds.toFixed(0)} s (${off > 0 ? '+' : ''}${off} %)`;
+  });
+  return `the plan's estimate: ${each.join(', ')}`;
+}
