@@ -1,9 +1,11 @@
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { lexer, type Tokens, walkTokens } from 'marked';
 import { describe, expect, it } from 'vitest';
+import { INDEX } from '#deploy/install/manual.ts';
 import { headingSlugs } from './heading-slugs.ts';
-import { READMES } from './readme-keys.ts';
+import { manualPages } from './manual-pages.ts';
+import { pageTexts, READMES } from './readme-keys.ts';
 
 /** Why a link of that page leads nowhere, or null. */
 function broken(page: string, href: string): string | null {
@@ -27,7 +29,7 @@ function linksOf(page: string): string[] {
 }
 
 describe('links', () => {
-  it.each(READMES)('of %s lead to files and headings that exist', page => {
+  it.each([...pageTexts().keys()])('of %s lead to files and headings that exist', page => {
     expect(linksOf(page).flatMap(href => broken(page, href) ?? [])).toEqual([]);
   });
 
@@ -35,21 +37,17 @@ describe('links', () => {
     expect(linksOf('README.md')).toEqual(expect.arrayContaining(READMES.filter(page => page !== 'README.md')));
   });
 
+  it.each(['README.md', INDEX])('lead from %s to every page of the manual in two clicks', start => {
+    const pagesAfter = (page: string): string[] =>
+      linksOf(page)
+        .map(href => join(dirname(page), href.replace(/#.*/, '')))
+        .filter(target => manualPages().includes(target));
+    const reached = new Set(pagesAfter(start).flatMap(page => [page, ...pagesAfter(page)]));
+    expect(manualPages().filter(page => !reached.has(page))).toEqual([]);
+  });
+
   it('are checked by the anchors that GitHub makes', () => {
     const page = lexer('# `cluster.yaml`, and *more*\n## Ports\n## Ports\n## E_OUTAGE: what now?\n');
     expect([...headingSlugs(page)]).toEqual(['clusteryaml-and-more', 'ports', 'ports-1', 'e_outage-what-now']);
-  });
-});
-
-describe('error codes', () => {
-  const sources = ['compiler', '.github/actions/deploy/src'].flatMap(folder =>
-    readdirSync(folder, { recursive: true, encoding: 'utf8' })
-      .filter(name => name.endsWith('.ts'))
-      .map(name => readFileSync(join(folder, name), 'utf8')),
-  );
-
-  it.each(READMES)('that %s names exist', page => {
-    const codes = readFileSync(page, 'utf8').match(/\bE_[A-Z_]+\b/g) ?? [];
-    expect(codes.filter(code => !sources.some(source => source.includes(`'${code}'`)))).toEqual([]);
   });
 });

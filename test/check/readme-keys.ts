@@ -1,15 +1,21 @@
 /**
- * `npm run docs` writes what is made from data for people: the tables and statements of the READMEs, the verbs of the workflow
- * `repair` and of the Action, and the hover text of editors. Tests compare them. It also tries the examples of keys: does an edit do what the schema says?
+ * `npm run docs` writes what is made from data for people: the pages about keys and codes, the tables and statements of
+ * other pages, the verbs of the workflow `repair` and of the Action, and the hover text of editors. Tests compare them. It
+ * also tries the examples of keys: does an edit do what the schema says?
  */
+import { readFileSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { editorSchema } from '#compiler/forms/editor-schema.ts';
+import { DOCS, INDEX } from '#deploy/install/manual.ts';
 import { userStatements } from '#deploy/starrocks/rights.ts';
 import { misjudged } from '../unit/compiler/front/edits.ts';
 import { inputsTable, outputsTable } from './action-tables.ts';
+import { codePages } from './code-pages.ts';
+import { pagesTable, sampleComment } from './front-page.ts';
 import { withHoverText } from './hover-text.ts';
-import { keysTable } from './keys-table.ts';
+import { keyPages } from './keys-table.ts';
+import { manualPages } from './manual-pages.ts';
 import { releasesTable } from './releases-table.ts';
 import { verbsTable, withChoices, withModes } from './verbs-table.ts';
 
@@ -17,11 +23,19 @@ import { verbsTable, withChoices, withModes } from './verbs-table.ts';
 export const READMES = [
   'README.md',
   'compiler/README.md',
-  '.github/actions/deploy/README.md',
+  INDEX,
   '.github/actions/deploy/src/README.md',
   '.github/workflows/README.md',
   'test/README.md',
 ];
+
+/** Returns the READMEs and the pages of the manual by their paths. */
+export const pageTexts = (): ReadonlyMap<string, string> =>
+  new Map([...READMES, ...manualPages()].map(path => [path, readFileSync(path, 'utf8')]));
+
+/** Returns the pages that are written whole, by their paths. */
+export const generatedPages = (): ReadonlyMap<string, string> =>
+  new Map([...keyPages(), ...codePages()].map(([name, text]) => [`${DOCS}/${name}`, text]));
 
 export const REPAIR = '.github/workflows/repair.yml';
 export const ACTION = '.github/actions/deploy/action.yml';
@@ -30,9 +44,10 @@ export const KEYS = 'compiler/schema/keys.json';
 export const SCHEMA = 'compiler/cluster.schema.json';
 export const schemaOf = (keys: string): string => `${JSON.stringify(editorSchema(JSON.parse(keys)), null, 2)}\n`;
 
-/** By the name in the comments around each: `<!-- keys: … -->` and `<!-- /keys -->`. */
+/** By the name in the comments around each: `<!-- verbs: … -->` and `<!-- /verbs -->`. */
 export const TABLES: Readonly<Record<string, () => string>> = {
-  keys: keysTable,
+  comment: sampleComment,
+  pages: pagesTable,
   releases: releasesTable,
   verbs: verbsTable,
   inputs: inputsTable,
@@ -59,7 +74,8 @@ async function rewrite(path: string, change: (text: string) => string): Promise<
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   await rewrite(REPAIR, withChoices);
   await rewrite(ACTION, withModes);
-  for (const path of READMES) await rewrite(path, withTables);
+  for (const [path, text] of generatedPages()) await writeFile(path, text);
+  for (const [path, text] of pageTexts()) await writeFile(path, withTables(text));
   await rewrite(KEYS, withHoverText);
   await writeFile(SCHEMA, schemaOf(await readFile(KEYS, 'utf8')));
   const wrong = misjudged();

@@ -4,11 +4,21 @@ import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import { schemaKeys } from '#compiler/schema/keys.ts';
 import { withHoverText } from './hover-text.ts';
-import { keysTable } from './keys-table.ts';
-import { ACTION, KEYS, READMES, REPAIR, SCHEMA, schemaOf, TABLES, withTables } from './readme-keys.ts';
+import { keyPages } from './keys-table.ts';
+import {
+  ACTION,
+  generatedPages,
+  KEYS,
+  pageTexts,
+  REPAIR,
+  SCHEMA,
+  schemaOf,
+  TABLES,
+  withTables,
+} from './readme-keys.ts';
 import { withChoices, withModes } from './verbs-table.ts';
 
-const texts = new Map(await Promise.all(READMES.map(async path => [path, await readFile(path, 'utf8')] as const)));
+const texts = pageTexts();
 
 describe.each([...texts])('%s', (_path, text) => {
   it('has fresh tables: write them anew with `npm run docs`', () => {
@@ -31,13 +41,17 @@ describe.each([...texts])('%s', (_path, text) => {
   });
 });
 
-it('each generated table stands in one README', () => {
+it.each([...generatedPages()])('%s is fresh: write it anew with `npm run docs`', (path, text) => {
+  expect(texts.get(path)).toBe(text);
+});
+
+it('each generated table stands on one page', () => {
   const found = [...texts.values()].flatMap(text => [...text.matchAll(/<!-- (\w+):/g)].map(match => match[1]));
   expect(found.toSorted()).toEqual(Object.keys(TABLES).toSorted());
 });
 
-it('the table of keys has every key once', () => {
-  const listed = [...keysTable().matchAll(/^\| `([^`]+)`/gm)].map(match => match[1] ?? '');
+it('the pages of keys have every key once', () => {
+  const listed = [...[...keyPages().values()].join('').matchAll(/^\| `([^`]+)`/gm)].map(match => match[1] ?? '');
   expect(listed).toEqual([...new Set(listed)]);
   const lastPart = (key: string) => key.slice(key.lastIndexOf('.') + 1);
   expect(new Set(listed.map(lastPart))).toEqual(new Set(schemaKeys().map(({ name }) => name)));
@@ -46,6 +60,11 @@ it('the table of keys has every key once', () => {
 it('no README takes the place of the front page', () => {
   // GitHub looks in .github first.
   expect(existsSync('.github/README.md')).toBe(false);
+});
+
+it('README.md has the commands to try and to test it on its first screen', () => {
+  const lines = texts.get('README.md')?.split('\n') ?? [];
+  expect(lines.slice(0, 24).join('\n')).toMatch(/^npm ci && npm start .*\nnpm ci && npm test /m);
 });
 
 it('README.md says on its first screen that hosted runners reach no private address', () => {

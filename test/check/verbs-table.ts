@@ -6,14 +6,13 @@ const IN_WORKFLOWS = VERB_NAMES.filter(verb => VERBS[verb].inTerminal !== true);
 
 export const CHOICES: readonly string[] = [...IN_WORKFLOWS, 'destroy'];
 
-const linkTo = (text: string, chapter: string | undefined): string =>
-  chapter === undefined ? text : `[${text}](#${chapter.toLowerCase().replaceAll(' ', '-')})`;
+const linkTo = (text: string, page: string | undefined): string => (page === undefined ? text : `[${text}](${page})`);
 
 export const verbsTable = (): string =>
   table(
     ['verb', 'use it to'],
     [
-      ...IN_WORKFLOWS.map(verb => [code(verb), linkTo(VERBS[verb].does, VERBS[verb].chapter)]),
+      ...IN_WORKFLOWS.map(verb => [code(verb), linkTo(VERBS[verb].does, VERBS[verb].page)]),
       [code('destroy'), 'print the commands that delete a cluster; only you can run them'],
     ],
   );

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parseDocument } from 'yaml';
 import { program } from '../program.ts';
@@ -77,6 +78,14 @@ it('`deploy` prepares the machines, commits, and ends with the address to connec
     ['Make these changes on 3 machines, as root?', 'with a first commit?', 'Do this?'],
   ]);
   expect(text).toContain('All 3 FEs and 3 BEs run.');
+  // README.md shows parts of this output. The estimate depends on the release of StarRocks.
+  const [, shown] = /```text\n(To prepare [\s\S]*?)```/.exec(readFileSync('README.md', 'utf8')) ?? [];
+  const words = (screen: string): string =>
+    stripVTControlCharacters(screen)
+      .replace(/\s+/g, ' ')
+      .replace(/about \d+ s/, 'about N s')
+      .trim();
+  expect(shown?.split('\n…\n').filter(part => !words(text).includes(words(part)))).toEqual([]);
   expect(text.trimEnd().split('\n').at(-1)).toBe('To connect: mysql -h 127.0.41.1 -P 9030 -u root');
   for (const at of [0, 1, 2]) {
     expect(changesOn(at)).toMatch(

@@ -124,10 +124,6 @@ describe('npm start', () => {
     for (const row of backends) expect(row).toMatchObject({ BackendId: expect.stringMatching(/^\d+$/), Alive: 'true' });
     const [first, second] = program.said.split('2. One more machine');
     expect(first).toContain('is as declared. All 3 FEs and 3 BEs run.');
-    // README.md shows the end of a deploy, which must be the real output.
-    expect(first?.trimEnd().split('\n')).toContain(
-      /^sandbox changed .*$/m.exec(readFileSync('README.md', 'utf8'))?.[0],
-    );
     expect(second).toContain('sandbox changed on 1 of 4 hosts and is as declared. All 4 FEs and 4 BEs');
     await expect.poll(left).toEqual([]);
   });

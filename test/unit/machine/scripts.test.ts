@@ -47,6 +47,6 @@ it.each(onHosts)('%s holds no here-document', file => {
 });
 
 it.each(Object.keys(usual))('the manual says that a machine needs %s', name => {
-  const readme = readFileSync('.github/actions/deploy/README.md', 'utf8').replace(/\s+/g, ' ');
-  expect(/A deploy also uses programs .*?\./.exec(readme)?.[0]).toContain(name);
+  const page = readFileSync('.github/actions/deploy/docs/prepare-machines.md', 'utf8').replace(/\s+/g, ' ');
+  expect(/A deploy also uses programs .*?\./.exec(page)?.[0]).toContain(name);
 });

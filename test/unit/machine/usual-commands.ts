@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll } from 'vitest';
 
-/** What the scripts of a deploy may ask of a machine besides sh and docker, by package. README.md names the packages. */
+/** What the scripts of a deploy may ask of a machine besides sh and docker, by package. The manual names the packages. */
 export const usual = {
   coreutils: [
     ...[

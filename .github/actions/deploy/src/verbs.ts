@@ -1,8 +1,8 @@
 interface Description {
-  /** Its line in `--help` and in the table of the README. */
+  /** Its line in `--help` and in the table of the manual. */
   readonly does: string;
-  /** Heading of the README's chapter about it. */
-  readonly chapter?: string;
+  /** The page of the manual about it, as a link within docs/. */
+  readonly page?: string;
   /** `observe` reports an observation, `plan` also says what a deploy would do, and `change` may change machines. */
   readonly kind: 'observe' | 'plan' | 'change';
   /** Asked in a terminal before anything changes. */
@@ -39,7 +39,7 @@ const DESCRIPTIONS = {
   reboot: {
     ...{ ...byHand, intent: 'reboot', startsServices: true, isOneTask: true },
     does: 'patch and reboot machines one after the other, with their nodes stopped in safe order',
-    chapter: 'Patch and reboot machines',
+    page: 'repair.md#patch-and-reboot-machines',
     question: 'Reboot them?',
   },
   register: {
@@ -97,7 +97,7 @@ const DESCRIPTIONS = {
   backup: {
     ...{ kind: 'change', intent: 'converge' },
     does: 'copy all data into the bucket that cluster.yaml names, with users, grants and views',
-    chapter: 'Backups',
+    page: 'backup.md',
   },
   restore: {
     ...{ kind: 'change', intent: 'converge', inTerminal: true },
@@ -107,7 +107,7 @@ const DESCRIPTIONS = {
   password: {
     ...{ kind: 'change', intent: 'converge' },
     does: "change the password of root, or of the deploys' own user, on the running cluster",
-    chapter: 'Another password for root',
+    page: 'passwords.md#change-the-password',
     question: 'Change it?',
   },
 } as const satisfies Readonly<Record<string, Description>>;

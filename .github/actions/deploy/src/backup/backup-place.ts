@@ -24,6 +24,6 @@ export function backupPlace(
   throw new DeployError({
     code: 'E_BACKUP',
     message: 'cluster.yaml does not say where backups go.',
-    hint: 'Write `location`, `properties` and `secrets` under `backup`, and run `npm run compile`. .github/actions/deploy/README.md shows how.',
+    hint: 'Write `location`, `properties` and `secrets` under `backup`, and run `npm run compile`. .github/actions/deploy/docs/backup.md shows how.',
   });
 }

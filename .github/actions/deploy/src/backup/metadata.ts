@@ -109,6 +109,6 @@ export async function fetchMetadata(run: BucketRun, from: string): Promise<void>
 }
 
 const DANGER =
-  'No FE uses it, and none should lead a cluster with it. BEs delete every table and partition that is newer than the backup, and StarRocks then confirms writes that it loses. The way back is an empty cluster and `npm run restore -- all`: see "Lost metadata" in .github/actions/deploy/README.md.';
+  'No FE uses it, and none should lead a cluster with it. BEs delete every table and partition that is newer than the backup, and StarRocks then confirms writes that it loses. The way back is an empty cluster and `npm run restore -- all`: see .github/actions/deploy/docs/restore.md#lost-metadata.';
 
 const refuse = (message: string, hint: string): DeployError => new DeployError({ code: 'E_RESTORE', message, hint });

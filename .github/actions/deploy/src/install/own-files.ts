@@ -1,7 +1,7 @@
 /** The files of a new repository that belong to its owner: no later release changes them. */
 import { stringify } from 'yaml';
 import { markdown } from '#compiler/emit/escape.ts';
-import projectReadme from '../../../../../README.md';
+import { DOCS, INDEX } from './manual.ts';
 import { PROGRAM, SCHEMA } from './program-files.ts';
 import type { Files } from './release.ts';
 
@@ -72,17 +72,25 @@ get, and shows who is who, all ports, and how to connect.
 3. Open a pull request. A comment on it says what a deploy will do.
 4. Merge it. The workflow \`deploy\` brings the machines up to date.
 
-The commands need Node 20.19 or newer, and no \`npm install\`.
+Or run \`npm run deploy\` in a terminal. The commands need Node 20.19 or newer, and no \`npm install\`.
 
-${section(projectReadme, 'Commands')}${section(projectReadme, 'Get newer releases')}## Where to read on
+## Everyday commands
 
-- [What can I write into \`cluster.yaml\`?](.github/actions/deploy/cluster-yaml.md)
-- [What does a deploy do, and what does it refuse? How do I upgrade and repair?](.github/actions/deploy/README.md)
-- [How do I set up GitHub: environments, secrets, approvals?](.github/actions/deploy/github.md)
+| command | does |
+|---|---|
+| \`npm run status\` | shows what runs on each machine, and what stops if one fails |
+| \`npm run plan\` | shows what a deploy would do now |
+| \`npm run repair -- diagnose\` | says why a node is unhealthy, and what to do |
+| \`npm run sql\` | opens a prompt on the leader |
+| \`npm run update\` | brings a newer release of the program and its manual |
+
+## Where to read on
+
+The [manual](${INDEX}) has a page for each topic. Begin with these:
+
+- [All commands](${DOCS}/commands.md)
+- [What can I write into \`cluster.yaml\`?](${DOCS}/cluster-yaml.md)
+- [How do I set up GitHub: environments, secrets, approvals?](${DOCS}/github.md)
+- [Troubleshooting](${DOCS}/troubleshooting.md) and [error codes](${DOCS}/codes.md)
+- [How do I get data back?](${DOCS}/restore.md)
 `;
-
-/** Returns a section with its heading, up to the next heading. */
-function section(text: string, heading: string): string {
-  const start = text.indexOf(`\n## ${heading}\n`) + 1;
-  return text.slice(start, text.indexOf('\n##', start) + 1);
-}

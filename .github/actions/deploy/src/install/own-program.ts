@@ -4,6 +4,7 @@ import { $ } from 'zx/core';
 import { DeployError } from '../error.ts';
 import { hostOf } from '../github/server.ts';
 import { licences } from './licences.ts';
+import { withMovedPages } from './manual.ts';
 import { MANIFEST, withNewCommands } from './new-commands.ts';
 import { ORIGIN, PROGRAM, thisRelease } from './program-files.ts';
 import { readIfThere } from './read-if-there.ts';
@@ -21,7 +22,10 @@ export function ownRelease(): Release {
 }
 
 /** Returns the files that an update writes into the repository in the working directory. @throws DeployError E_NOT_BUILT */
-export const releaseForUpdate = (): Release => withNewCommands(ownRelease(), readIfThere(MANIFEST)?.toString() ?? null);
+export function releaseForUpdate(): Release {
+  const release = withMovedPages(ownRelease(), readIfThere('README.md')?.toString() ?? '');
+  return withNewCommands(release, readIfThere(MANIFEST)?.toString() ?? null);
+}
 
 /** The file of the running program; npm starts a link to it. */
 export const ownProgram = (): string => realpathSync(process.argv[1] ?? '');

@@ -1,18 +1,16 @@
-/** The files that each release brings into a repository: the program, its manuals, and what GitHub and editors need. */
+/** The files that each release brings into a repository: the program, its manual, and what GitHub and editors need. */
 import schema from '#compiler/cluster.schema.json' with { type: 'json' };
-import clusterManual from '#compiler/README.md';
 import backupWorkflow from '../../../../workflows/backup.yml';
 import deployWorkflow from '../../../../workflows/deploy.yml';
 import deployClusterWorkflow from '../../../../workflows/deploy-cluster.yml';
 import driftWorkflow from '../../../../workflows/drift.yml';
 import pullRequestWorkflow from '../../../../workflows/pull-request.yml';
-import gitHubManual from '../../../../workflows/README.md';
 import repairWorkflow from '../../../../workflows/repair.yml';
 import updateWorkflow from '../../../../workflows/update.yml';
 import actionYml from '../../action.yml';
 import changelog from '../../CHANGELOG.md';
-import operationsManual from '../../README.md';
 import { VERSION } from '../version.ts';
+import { MANUAL } from './manual.ts';
 import type { Release } from './release.ts';
 
 const ACTION = '.github/actions/deploy';
@@ -33,13 +31,7 @@ export const thisRelease = (licences: string): Release => ({
     [`${ACTION}/action.yml`]: actionYml,
     [`${ACTION}/dist/licenses.txt`]: licences,
     [SCHEMA]: `${JSON.stringify(schema, null, 2)}\n`,
-    [`${ACTION}/README.md`]: operationsManual.replaceAll('](../../../compiler/README.md', '](cluster-yaml.md'),
-    [`${ACTION}/cluster-yaml.md`]: clusterManual,
-    // This project tests itself; a repository with a cluster has no such workflow.
-    [`${ACTION}/github.md`]: gitHubManual
-      .replaceAll('](../actions/deploy/README.md', '](README.md')
-      .replace(/ A repository that was made from the template gets none .*(?= \|\n)/, '')
-      .replace(/^\| `ci`.*\n/m, ''),
+    ...MANUAL,
   },
   workflows: {
     '.github/workflows/backup.yml': backupWorkflow,

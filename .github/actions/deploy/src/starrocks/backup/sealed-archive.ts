@@ -97,5 +97,5 @@ const unreadable = (name: string): DeployError =>
   new DeployError({
     code: 'E_METADATA',
     message: `${name} cannot be read: the secret key of the bucket is not the one that encrypted it, or its objects are damaged.`,
-    hint: 'Try another backup with `--from`. With an earlier key, open it by hand: see "Lost metadata" in .github/actions/deploy/README.md.',
+    hint: 'Try another backup with `--from`. With an earlier key, open it by hand: see .github/actions/deploy/docs/restore.md#lost-metadata.',
   });

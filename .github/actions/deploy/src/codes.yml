@@ -1,0 +1,925 @@
+# What each code means, and what to do about it. `npm run docs` writes the pages docs/codes*.md from this file.
+# To add a code, write three lines into the group that fits, and run `npm run docs`. Links are relative to docs/.
+# test/check/codes.test.ts fails for a code without an entry, and for an entry without a code.
+
+plan:
+  title: Codes of the plan
+  about: "The cluster cannot take a change, now or ever. See also [When a deploy refuses or waits](refusals.md)."
+  codes:
+    E_ADDRESS_ALIVE:
+      means: "`cluster.yaml` gives a machine another address, but its nodes are alive at the old one."
+      do: "Put the old address back. If only SSH uses the new one, write it into `ssh.ssh_host`."
+    E_ADDRESS_MOVED:
+      means: "StarRocks cannot learn the new address of a machine, or nobody knows which BE it was. Registered anew, a BE would lose its tablets."
+      do: "Follow the hint: give StarRocks a host name of that machine, or give the machine its old address. See [addresses](machines.md#change-the-address-of-a-machine)."
+    E_ADOPT:
+      means: "`adopt` cannot take a node over: it differs from `cluster.yaml`, has another container name, or does not answer."
+      do: "Change `cluster.yaml` to match the machine, or rename the container, and adopt again."
+    E_BE_PORT_MOVED:
+      means: "A BE would get another `heartbeat_service_port`, which is part of its identity."
+      do: "Put the old port back. Or remove the BE, deploy until it is gone, and add it with the new port."
+    E_COMPUTE_NODES:
+      means: "The cluster has a compute node that `cluster.yaml` does not name."
+      do: "Write `cn: true` at its host."
+    E_DATA_MISSING:
+      means: "A node is to start, restart or reboot, but one of its data folders has become empty."
+      do: "Mount the disk. If the data is lost or moved, deploy."
+    E_DECLARED:
+      means: "`drop` was asked for a node that `cluster.yaml` still names."
+      do: "Remove it from `cluster.yaml` first."
+    E_DISK_LOST:
+      means: "A BE has lost some of its disks. Other BEs may lack its tablets, or it still runs and cannot be spared."
+      do: "Mount the disk, or see [lost disks](disks.md#a-be-has-lost-a-disk)."
+    E_FE_PORT_MOVED:
+      means: "An FE would get another port, but the ports are part of its identity."
+      do: "Put the old port back. Other ports need a new cluster."
+    E_FOREIGN_CLUSTER_ID:
+      means: "A node has data of a cluster with another id."
+      do: "If the machine is to join, move that data to a safe place by hand."
+    E_FOUNDING_REFUSED:
+      means: "No leader answers, and founding a cluster is unsafe: a machine cannot be reached, or has old data."
+      do: "Make every machine reachable, mount the disks, and deploy to all hosts."
+    E_GATE:
+      means: "The cluster cannot spare a node now, so its restart, removal or new role has to wait. Other nodes are down, or the cluster changed during the run."
+      do: "Fix the nodes that the message names, and deploy again."
+    E_LEADER:
+      means: "The leader would have to be dropped, which StarRocks cannot do."
+      do: "Keep the leader as a follower, or restart it until an FE that stays leads."
+    E_MAINTENANCE:
+      means: "`reboot` was asked for a machine with `maintenance: true`."
+      do: "Reboot it by hand, or remove that line first."
+    E_MAJORITY_LOST:
+      means: "Too few followers still have their metadata to elect a leader."
+      do: "Mount their disks, and start those that have it. If no FE has it, see [lost metadata](restore.md#lost-metadata)."
+    E_OTHER_STORAGE:
+      means: "`cluster.yaml` names another bucket, or changes between a bucket and BEs."
+      do: "Put the old `shared_data` back, or found a new cluster."
+    E_OUTAGE:
+      means: "A step would make the cluster, or some of its data, unavailable."
+      do: "Add machines, or write `allow_outage: true` if an outage is acceptable now."
+    E_OWN_MACHINE:
+      means: "`reboot` was asked for the machine that it runs on."
+      do: "Reboot that machine from another one."
+    E_PLAN_UNSAFE:
+      means: "One fault could turn the plan into a loss, so nothing was changed. This is a bug in starrocks-ha."
+      do: "Report it, with the lines that the run prints."
+    E_QUORUM:
+      means: "Without this FE, too few followers would be up for a majority."
+      do: "Start the other followers first."
+    E_REBOOT_RIGHTS:
+      means: "The SSH user may not reboot the machine."
+      do: "Log in as root, or set `ssh: { sudo: true }`."
+    E_RENAMED:
+      means: "Somebody has registered a node under another name than its address in `cluster.yaml`."
+      do: "Give it its address back, with the statement that the hint shows."
+    E_REPLICAS:
+      means: "Without this BE, fewer BEs would be alive than a tablet has replicas."
+      do: "Start more BEs first."
+    E_STILL_RUNS:
+      means: "`drop` was asked for a node that still runs."
+      do: "Stop its process, and run `drop` again."
+    E_STORAGE_LOST:
+      means: "The storage of a BE had data, and is empty now."
+      do: "Mount the disk, or see [lost disks](disks.md#a-be-has-lost-a-disk)."
+    E_TABLETS:
+      means: "`drop` was asked for a BE that still holds tablets."
+      do: "Deploy: that drains the BE, and then drops it."
+    E_TABLE_REPLICAS:
+      means: "A BE cannot leave, because a table has more replicas than BEs would stay."
+      do: "Lower the replicas with the statements that the run prints, and deploy again."
+    E_UNDECLARED:
+      means: "A machine has a container of the cluster that neither `cluster.yaml` nor its history in git names."
+      do: "Add it to `cluster.yaml`, or remove the container by hand."
+    E_UNKNOWN_MEMBER:
+      means: "StarRocks has a node that neither `cluster.yaml` nor its history in git names."
+      do: "Add it to `cluster.yaml`."
+    E_VERSION_AND_MORE:
+      means: "The release of StarRocks changes together with something else."
+      do: "Deploy one change, then the other."
+    E_VERSION_AWAY:
+      means: "A change of the release needs every machine, and one cannot be checked."
+      do: "Bring that machine back first."
+    E_VERSION_MIXED:
+      means: "The nodes run several releases, and `cluster.yaml` asks for yet another."
+      do: "Set `starrocks.version` to one that runs, and deploy that first."
+    E_VERSION_PART:
+      means: "A change of the release was limited to some hosts or services."
+      do: "Deploy to all of them."
+    E_VERSION_PATH:
+      means: "StarRocks cannot go directly from the running release to this one."
+      do: "Write the release that the hint names. See [upgrades](upgrade.md)."
+
+machines:
+  title: Codes of machines
+  about: "A machine lacks something, or an operation on it has failed. `npm run doctor` finds most of these beforehand."
+  codes:
+    E_ADDRESS_TAKEN:
+      means: "Another machine answers at the new `clients.address`."
+      do: "Write an address that no machine has."
+    E_BLOCKED:
+      means: "A firewall or a missing route blocks connections between the nodes."
+      do: "Open the ports. `npm run doctor -- --fix` does that for ufw and firewalld."
+    E_CLOCK:
+      means: "The clocks of two machines differ. FEs refuse each other beyond 5 s."
+      do: "Start an NTP client, and set the clock."
+    E_COMMAND:
+      means: "The command of `reboot --before` has failed, so the machine did not reboot."
+      do: "Read its last lines, fix the cause, and run `reboot` again."
+    E_DATA_MOVED:
+      means: "Data cannot move to its new folder, or a disk would be removed while it holds tablets. The node keeps its old folder."
+      do: "[Fix the reason](disks.md#when-a-deploy-refuses-to-move-data), or put the old folder back into `cluster.yaml`."
+    E_DISK_FULL:
+      means: "A disk is full, or an FE would not have enough room for its metadata."
+      do: "Free some space, and deploy again."
+    E_DISK_SHORT:
+      means: "There is no room for the copy of the metadata that a change of the release needs."
+      do: "Free some space, for example by deleting old `meta.copy-…` folders."
+    E_DOCKER:
+      means: "Docker or Compose is missing, too old, or of a kind that cannot run the cluster."
+      do: "Follow the hint. See [what a machine needs](prepare-machines.md#what-a-machine-needs)."
+    E_DOCKER_DOWN:
+      means: "Docker does not run."
+      do: "Run `systemctl start docker` there."
+    E_DOCKER_MISSING:
+      means: "Docker is not installed."
+      do: "Run `npm run doctor -- --fix`."
+    E_DOCKER_PERMISSION:
+      means: "The SSH user may not use Docker."
+      do: "Log in as root, or set `ssh: { sudo: true }`."
+    E_FE_PORT_TAKEN:
+      means: "A new machine uses a port of the FEs for something else, and all FEs must have the same ports."
+      do: "Stop that program, or write `fe: none` at that host."
+    E_FOREIGN_STARROCKS:
+      means: "The machine runs a StarRocks that this program did not start."
+      do: "[Adopt it](import.md#take-the-cluster-over), or leave that machine out."
+    E_IMAGE:
+      means: "A machine cannot pull an image, or `images` names one in a way that cannot work, such as without an exact version."
+      do: "Check `starrocks.version`, `images`, and the login of the registry."
+    E_IMAGE_SENT:
+      means: "An image cannot be sent over SSH."
+      do: "Start Docker on the machine that runs the deploy, and pull or load the image there."
+    E_INHIBITED:
+      means: "A program on the machine forbids a reboot. Nothing was stopped there."
+      do: "Run `reboot` again when that program has ended."
+    E_MEMORY:
+      means: "The services need more memory than the machine, its NUMA nodes or `resources.memory` have."
+      do: "Lower `fe_heap` and `mem_limit`."
+    E_NAMES:
+      means: "A machine or a container cannot resolve the name of another machine, or has an old address for it."
+      do: "Correct `/etc/hosts` or the name server, and run `npm run doctor -- --fix`."
+    E_NAME_TAKEN:
+      means: "Another container has the name that a service needs."
+      do: "Remove or rename that container."
+    E_NOT_BACK:
+      means: "A machine has not come back from its reboot."
+      do: "Look at its console. When it is up, run `reboot` again."
+    E_NOT_MOUNTED:
+      means: "`/etc/fstab` has a disk for a folder that is still empty, and the disk is not mounted."
+      do: "Mount it."
+    E_NOT_ROOT:
+      means: "The SSH user is not root. The group docker is not enough, because containers write as root."
+      do: "Log in as root, or set `ssh: { sudo: true }`."
+    E_NO_AVX2:
+      means: "The processor has no AVX2, which a BE needs."
+      do: "Give the virtual machine the processor type \"host\", or move the BE."
+    E_NO_FREE_PORT:
+      means: "`npm run ports` found no free port."
+      do: "Choose the ports yourself."
+    E_OBSERVE:
+      means: "The machine did not answer as a usual Linux does."
+      do: "Log in as the same user. Check that the shell starts, and that coreutils, awk and util-linux are installed."
+    E_OPERATION:
+      means: "An operation on a machine has failed."
+      do: "Fix the error that the message quotes, and deploy again."
+    E_OTHER_CLUSTER:
+      means: "The machine belongs to another cluster of this program."
+      do: "Correct the address, or put the old name of the cluster back."
+    E_PERMISSION:
+      means: "The SSH user may not read or write a folder."
+      do: "Log in as root, or set `ssh: { sudo: true }`."
+    E_PORT_TAKEN:
+      means: "Another program holds a port that a service needs."
+      do: "Stop that program, or [choose another port](cluster-yaml.md#ports)."
+    E_PROBE:
+      means: "The answer of a machine to `doctor` or `diagnose` is incomplete."
+      do: "Run it again. If it fails again, check whether the login shell exits early."
+    E_PULL_LIMIT:
+      means: "The registry allows no more pulls for now."
+      do: "Use [a login, a mirror or `over_ssh`](containers.md)."
+    E_PULL_SLOW:
+      means: "A pull did not finish in time."
+      do: "Deploy again, which keeps the layers so far, or raise `timeouts.pull`."
+    E_READ_ONLY:
+      means: "A folder cannot be written."
+      do: "Look for disk errors in `dmesg`, and mount the disk read-write. Or log in as root."
+    E_REGISTRY:
+      means: "The machine cannot reach the registry."
+      do: "Connect it, or use [a mirror or `over_ssh`](containers.md)."
+    E_SWAP:
+      means: "Somebody has changed a container during the run."
+      do: "Deploy again."
+    E_TMP:
+      means: "A temporary folder cannot be created."
+      do: "Check whether `/tmp` is full or read-only."
+    E_TOOLS:
+      means: "A program that a deploy runs there is missing."
+      do: "Install coreutils, findutils, grep, sed, an awk, tar and util-linux."
+    E_ULIMIT:
+      means: "Docker may not raise the limits that a container asks for."
+      do: "Lower `ulimits` in `cluster.yaml`, or raise the limits of the Docker service."
+
+connections:
+  title: Codes of SSH and SQL
+  about: "The program cannot reach a machine or StarRocks, or cannot log in."
+  codes:
+    E_AUTH:
+      means: "The SSH server does not accept the key for this user."
+      do: "Put the public key into that user's `authorized_keys`, or correct `ssh.user`."
+    E_CONNECTION_LOST:
+      means: "An SSH connection broke. The machine finishes the step that it began."
+      do: "Deploy again."
+    E_CONNECTION_REFUSED_EARLY:
+      means: "The SSH server closed the connection before the login was done."
+      do: "Read the log of that server. It may limit connections, or block this address for a while."
+    E_HOST_KEY_CHANGED:
+      means: "A machine shows another host key than before: it was reinstalled, or another machine answers."
+      do: "Compare the fingerprint at its console. Only if it was reinstalled, delete the old key and run `npm run trust`."
+    E_HOST_KEY_FORMAT:
+      means: "`host_key` is neither a whole public key nor a SHA256 fingerprint."
+      do: "Copy it from `/etc/ssh/ssh_host_ed25519_key.pub`, or from `ssh-keygen -l`."
+    E_HOST_KEY_REVOKED:
+      means: "known_hosts revokes the key that a machine shows."
+      do: "Give the machine a new host key, and run `npm run trust`."
+    E_HOST_KEY_UNKNOWN:
+      means: "The host key of a machine is not in known_hosts."
+      do: "Run `npm run trust`, and commit the result."
+    E_KEY_FORMAT:
+      means: "The private SSH key cannot be read, or its passphrase is missing or wrong."
+      do: "Give the whole file, from `-----BEGIN` to `-----END`, and its passphrase."
+    E_KNOWN_HOSTS:
+      means: "A line of known_hosts is broken."
+      do: "Fix or delete that line. `npm run trust` writes new ones."
+    E_LOGIN_SHELL:
+      means: "The SSH user has csh or tcsh, which cannot run the commands of a deploy."
+      do: "Change the shell with `chsh`, or use another user."
+    E_NEW_PASSWORD:
+      means: "The new password is empty, has several lines, or begins or ends with a blank."
+      do: "Give it alone, on one line. See [passwords](passwords.md#change-the-password)."
+    E_NO_FE:
+      means: "No FE can be reached to run a statement."
+      do: "Start an FE first."
+    E_NO_KEY:
+      means: "No SSH key was found."
+      do: "Load one with `ssh-add FILE`, or pass `--identity FILE`."
+    E_NO_LEADER:
+      means: "No FE leads. More than half of the followers must run for that."
+      do: "Start the FEs that are down. `npm run repair -- diagnose` says why they are."
+    E_NO_MEMBERS:
+      means: "The FE does not list the members of its cluster."
+      do: "Log in as root, or as a user with `cluster_admin` and `OPERATE ON SYSTEM`. Check that an FE leads."
+    E_PASSWORD_MISSING:
+      means: "StarRocks needs a password, and `cluster.yaml` or the environment has none."
+      do: "Set `starrocks.password` and `STARROCKS_PASSWORD`. See [passwords](passwords.md)."
+    E_PASSWORD_WRONG:
+      means: "StarRocks has another password than this run."
+      do: "Put the present one into the variable, and into the secret on GitHub."
+    E_PORT_CLOSED:
+      means: "Nothing listens on a port that the run connects to."
+      do: "Start the server there, or correct the port in `cluster.yaml`."
+    E_SQL_BUSY:
+      means: "Another statement holds the lock of StarRocks' metadata."
+      do: "Wait, and run again."
+    E_SQL_CLOSED:
+      means: "An FE closed the connection."
+      do: "Read the log of that FE, and run again."
+    E_SQL_COLUMNS:
+      means: "An answer of StarRocks lacks a column or a setting that this program reads."
+      do: "If the release is [supported](upgrade.md), report a bug with its number."
+    E_SQL_CONFLICT:
+      means: "StarRocks has another node under that name than the plan expects. Nothing was dropped."
+      do: "Check `SHOW FRONTENDS` and `SHOW BACKENDS`, and plan again."
+    E_SQL_LOGIN:
+      means: "StarRocks refused the login."
+      do: "Check the user and `STARROCKS_PASSWORD`."
+    E_SQL_NOT_DONE:
+      means: "StarRocks accepted a statement, but does not show its effect."
+      do: "Check whether two clusters answer at these addresses, or an FE lags. Then run again."
+    E_SQL_PRIVILEGE:
+      means: "The StarRocks user lacks a right."
+      do: "Run the statement of the hint as root."
+    E_SQL_REFUSED:
+      means: "StarRocks refused a statement or the connection."
+      do: "Fix the error that the message quotes, and run again."
+    E_SQL_SCRIPT:
+      means: "A script for `sql` has an unclosed quote, or is neither UTF-8 nor UTF-16. Nothing was sent."
+      do: "Correct the script."
+    E_SQL_TIMEOUT:
+      means: "A statement got no answer in time. `SHOW` hangs while there is no leader."
+      do: "Check that most followers run, or raise `timeouts.query`."
+    E_SQL_VALUE:
+      means: "A value in `generated/` is not safe to send to StarRocks, so the folder was edited or is damaged."
+      do: "Run `npm run compile`."
+    E_SSH_ALGORITHMS:
+      means: "The SSH server and this program have no algorithm in common."
+      do: "Allow `curve25519-sha256` and the type of the known host key in `sshd_config`."
+    E_SSH_CHANNEL:
+      means: "The SSH server accepts the login, but runs no command or forwards no port."
+      do: "Check `AllowTcpForwarding`, `MaxSessions` and `ForceCommand` in `sshd_config`."
+    E_SSH_OUTPUT:
+      means: "A machine sent more output than a run accepts."
+      do: "Check what the login shell of the SSH user prints."
+    E_SSH_TIMEOUT:
+      means: "A machine stopped answering."
+      do: "Check whether it is overloaded, or its disk or Docker hangs. Then deploy again."
+    E_SUDO:
+      means: "sudo asks the SSH user for a password."
+      do: "Allow `NOPASSWD` in `/etc/sudoers.d`, or log in as root without `sudo: true`."
+    E_UNREACHABLE:
+      means: "A machine cannot be reached. An FE there cannot leave the cluster until it has stopped."
+      do: "Check the machine and its SSH server, or stop that FE by hand. If it stays away, write `maintenance: true`."
+
+runs:
+  title: Codes of runs and backups
+  about: "A deploy, a repair, a backup or a restore could not begin or finish."
+  codes:
+    E_APPROVAL:
+      means: "The input `approved` is not the output of a plan."
+      do: "Pass the output `approval` of the plan job, as the workflows do."
+    E_BACKUP:
+      means: "A backup cannot be made or lacks something, or `backup` in `cluster.yaml` is missing or wrong."
+      do: "Fix what the message names, and run it again. See [backups](backup.md)."
+    E_CANCELLED:
+      means: "The run was cancelled."
+      do: "Run it again. It finishes any step that was interrupted."
+    E_CUT_OFF:
+      means: "In the history: that run was killed after its first step had begun."
+      do: "Deploy again, if no later run has finished."
+    E_JOBS_RUNNING:
+      means: "Jobs of StarRocks still ran after `timeouts.jobs`, and `interrupt_jobs` is `false`."
+      do: "Deploy again when they have finished."
+    E_LOCKED:
+      means: "Another run holds the lock, or has taken over a backup."
+      do: "Wait for that run, or cancel it. `npm run repair -- unlock` shows the holder."
+    E_METADATA:
+      means: "The image of the FEs' metadata could not be saved in a backup, or read from one."
+      do: "Fix the reason in the message, and run it again. See [lost metadata](restore.md#lost-metadata)."
+    E_NOT_APPROVED:
+      means: "Steps have become necessary since the approval, perhaps in the middle of the run."
+      do: "Run it again, and approve the new plan."
+    E_NOT_A_DESCENDANT:
+      means: "The machines run a commit that this one does not descend from."
+      do: "Fetch the whole history, and deploy the head of main. To go back, revert a commit."
+    E_NOT_LOCKED:
+      means: "The run was about to change a machine without holding its lock."
+      do: "Run it again."
+    E_NOT_READY:
+      means: "A node did not come back in time, crashes at each start, or tablets were not repaired in time."
+      do: "Run `npm run repair -- diagnose`, fix the cause, and deploy again. If [tablets lag](be-restarts.md#unhealthy-tablets-and-lagging-replicas), pause the loads into their tables."
+    E_NO_EFFECT:
+      means: "The run repeated a step several times without a lasting effect."
+      do: "Read the logs, and check whether somebody else is changing the cluster. Then deploy again."
+    E_NO_MAJORITY:
+      means: "Too few FE machines can be reached. A run must lock a majority of them."
+      do: "Start more of them, or find out why they do not answer."
+    E_NO_REASON:
+      means: "A repair by hand needs a reason for its record."
+      do: "Add `--reason`, or the input `reason`."
+    E_OTHER_REPOSITORY:
+      means: "The machine was deployed from another repository."
+      do: "Deploy from that one. If this one replaces it, delete `state/deployed.json` in `deploy_dir`."
+    E_PLAN_CHANGED:
+      means: "The run now has to change a machine that it has not locked."
+      do: "Deploy again."
+    E_RESTORE:
+      means: "The backup was not found, or something did not come back as it was."
+      do: "Follow the hint. `npm run restore` shows the backups. See [restore](restore.md)."
+    E_ROWS_LOST:
+      means: "A backup is damaged, a restore lacks rows, or `--check-writes` misses an acknowledged row."
+      do: "For a backup: make a new one, restore an older one with `--from`, and look for lifecycle rules of the bucket. For lost writes: keep the logs, and check your own tables."
+    E_SECRET_MISSING:
+      means: "The run lacks an environment variable with a secret."
+      do: "Set it. In a workflow, write it under `env` of the step that runs the Action."
+    E_SETTING:
+      means: "A running node did not take a setting."
+      do: "Deploy again, which restarts that node."
+    E_SETTING_VALUE:
+      means: "A node refuses the value of a setting, and would not start with it. It keeps the old one."
+      do: "Write another value into `cluster.yaml`."
+    E_STORAGE:
+      means: "A bucket cannot be written or read, or lacks an object."
+      do: "Create the bucket, or correct the keys and the endpoint. Look for lifecycle rules."
+    E_VERIFY:
+      means: "After the run, something is not as declared. The message says what was expected and what was found."
+      do: "Run `npm run repair -- diagnose`."
+
+repository:
+  title: Codes of commands and the repository
+  about: "Something is wrong with the command line, the files in git, GitHub, or an update of this program."
+  codes:
+    E_BASE:
+      means: "The commit to compare with is not in this clone."
+      do: "Check out the whole history (`fetch-depth: 0`), and give the full id of the commit."
+    E_CLUSTER_FILE:
+      means: "`init`, `migrate` or `update` found errors in `cluster.yaml`."
+      do: "Fix the errors that it prints, and run it again. After `update`, run `npm run compile`."
+    E_CLUSTER_FOLDER:
+      means: "A folder in `clusters/` has an invalid name."
+      do: "Use at most 40 lower-case letters, digits and hyphens. Begin with a letter, and do not end with `approval`."
+    E_CLUSTER_TWICE:
+      means: "A cluster has both `cluster.yaml` and `cluster.yml`, or two clusters have one name."
+      do: "Delete the wrong file, or rename the cluster that is not deployed yet."
+    E_FILE:
+      means: "A file on this machine cannot be read or written."
+      do: "Correct the path or its permissions, and run the command again."
+    E_GENERATED_BROKEN:
+      means: "`generated/cluster.json` cannot be used."
+      do: "Restore it from git, and run `npm run compile`."
+    E_GIT:
+      means: "A git command failed in a workflow."
+      do: "Give the job a checkout of the repository."
+    E_GITHUB:
+      means: "GitHub answered a request with an error."
+      do: "Read its answer in the message, and run the job again."
+    E_GITHUB_FORBIDDEN:
+      means: "The token of the job may not do this on GitHub."
+      do: "Give the job the permission that it needs."
+    E_IMPORT:
+      means: "`import --from` was also given files, or would overwrite `cluster.yaml`."
+      do: "Name either files or `--from`. Add `--force` to replace the file."
+    E_INPUT:
+      means: "An input of the Action or an option of the command is missing or invalid."
+      do: "See the [inputs](action.md#inputs), or `--help`."
+    E_INVALID_CLUSTER:
+      means: "`cluster.yaml` does not compile."
+      do: "Run `npm run compile`, which shows every problem with its line."
+    E_IN_THE_WAY:
+      means: "`init` would overwrite files. Nothing was written."
+      do: "Choose an empty folder. For a newer release, run `npm run update`."
+    E_NOT_A_TEMPLATE:
+      means: "`migrate` ran in a folder that was not made from the template."
+      do: "Go to the top of that repository. For a new one, use `init`."
+    E_NOT_BUILT:
+      means: "The program runs from its sources, but only the built one can be copied into a repository."
+      do: "Run `node .github/actions/deploy/dist/index.cjs`."
+    E_NOT_COMMITTED:
+      means: "`migrate` removes files, and there are uncommitted changes."
+      do: "Commit them first."
+    E_NOT_IMPORTED:
+      means: "The cluster runs in a way that `cluster.yaml` cannot describe."
+      do: "Change the cluster as the hint says, or finish the draft by hand."
+    E_NOT_WRITTEN:
+      means: "`trust` or `ports` could not write its result into the file."
+      do: "Follow the hint, or write the lines yourself."
+    E_NO_CLUSTER_FILE:
+      means: "`cluster.yaml` cannot be read."
+      do: "Run the command at the top of a whole checkout."
+    E_NO_GENERATED:
+      means: "`generated/` cannot be read."
+      do: "Run `npm run compile`, and commit the result."
+    E_NO_MACHINE:
+      means: "No machine matches the options of `exec`."
+      do: "Check `--hosts` and `--service`. A machine in maintenance takes part only if `--hosts` names it."
+    E_NO_PROGRAM:
+      means: "`update` ran in a repository that `init` did not write."
+      do: "[Migrate it](update.md#repositories-made-from-the-template) first."
+    E_NO_REPOSITORY:
+      means: "`init --cluster` ran outside the repository of a cluster."
+      do: "Go there, or make one with `init`."
+    E_OLDER_RELEASE:
+      means: "`update` was given an older release than the repository has."
+      do: "To go back, revert the commit of the update."
+    E_OLD_PLAN:
+      means: "The comment on the pull request could not be updated, and may show an earlier plan."
+      do: "Read the plan in the job summary."
+    E_OUT:
+      means: "`logs --out` cannot write into its folder."
+      do: "Name another folder."
+    E_RELEASE:
+      means: "`update` cannot find, download or verify a release."
+      do: "Follow the hint, or name the source: `npm run update -- OWNER/REPOSITORY`."
+    E_SEVERAL_CLUSTERS:
+      means: "The repository has several clusters, and the command needs one."
+      do: "Add `--cluster-name NAME`."
+    E_STALE_GENERATED:
+      means: "`generated/` differs from what `cluster.yaml` compiles to."
+      do: "Run `npm run compile`, and commit the result. Never edit files there."
+    E_UNKNOWN_CLUSTER:
+      means: "The repository has no cluster of that name."
+      do: "Choose one of those that the hint lists."
+    E_UNKNOWN_HOST:
+      means: "An address is not in `cluster.yaml`."
+      do: "Choose one of its hosts. If StarRocks has that machine, run `npm run status`."
+    E_UNKNOWN_SERVICE:
+      means: "No host has a service of that name."
+      do: "Choose one of those that the hint lists."
+
+cluster-yaml:
+  title: Errors in cluster.yaml
+  about: "The compiler shows the line, and usually the text to write instead. It writes nothing until all errors are fixed."
+  codes:
+    E_ADDRESS:
+      means: "The text is not an address or a host name."
+      do: "Write one address, such as `192.168.1.10`."
+    E_ADDRESS_DUPLICATE:
+      means: "Two hosts have the same address."
+      do: "Delete one. For more BEs on a machine, write `be: { count: 2 }`."
+    E_ADDRESS_IPV6:
+      means: "StarRocks cannot use IPv6 here, such as beside IPv4."
+      do: "See [IPv6](cluster-yaml.md#ipv6)."
+    E_ADDRESS_LOOPBACK:
+      means: "A loopback address stands among real ones."
+      do: "Write the address at which the other machines reach it."
+    E_ADDRESS_NAME:
+      means: "Some hosts have names, and others addresses."
+      do: "Use one kind for all. For SSH alone, use `ssh.ssh_host`."
+    E_ADDRESS_RESERVED:
+      means: "No machine can have this address."
+      do: "Write the machine's own address."
+    E_BE_INSTANCES:
+      means: "`instances` has more entries than `count`."
+      do: "Raise `count`, or delete the entry."
+    E_CHARACTER:
+      means: "StarRocks or Compose would read a character as syntax."
+      do: "Remove it, or keep the value in a [secret](settings.md#secrets)."
+    E_CLIENTS_ADDRESS:
+      means: "`clients.address` cannot move between these hosts."
+      do: "Write a free IP address in their network, without a port."
+    E_CLIENTS_HOST:
+      means: "`clients.hosts` names something that is not a host."
+      do: "Write addresses from `hosts`."
+    E_CONF_KEY:
+      means: "This conf key may not be set, usually because the compiler writes it."
+      do: "Use the key of `cluster.yaml` that the hint names."
+    E_CONF_PATH:
+      means: "A conf line names a path that the container lacks."
+      do: "[Bring the file](settings.md#files-in-the-containers) with `fe_files` or `be_files`."
+    E_CONF_SECRET:
+      means: "A secret stands in the file."
+      do: "Move it to a [variable](settings.md#secrets), and change it if others could read it."
+    E_DUPLICATE_KEY:
+      means: "A key is written twice."
+      do: "Keep one."
+    E_ENVIRONMENT:
+      means: "This environment variable may not be set."
+      do: "Delete it, or use the key that the hint names."
+    E_EXTRA_HOSTS:
+      means: "`/etc/hosts` cannot hold this entry of `extra_hosts`."
+      do: "Write one host name and its IP address."
+    E_FILE_CHARACTER:
+      means: "The line has an invisible or foreign character."
+      do: "Delete it, or type the line again."
+    E_FILE_CONTENT:
+      means: "A file for a container is neither a text nor a path."
+      do: "Write its text, or its absolute path on the machine."
+    E_FILE_EMPTY:
+      means: "The file is empty."
+      do: "Begin with [an example](cluster-yaml.md)."
+    E_FILE_ENCODING:
+      means: "The file is not UTF-8."
+      do: "Save it as UTF-8."
+    E_FILE_PASTED:
+      means: "The text comes from another program, such as a prompt or an inventory."
+      do: "Delete it, or [import](import.md) that file."
+    E_FILE_PLACE:
+      means: "A file cannot have this name or place in the container."
+      do: "Choose the name that the hint shows, or another path."
+    E_FILE_SIZE:
+      means: "The file is larger than 1 MiB."
+      do: "Check what else is in it: 10,000 addresses need a fifth of that."
+    E_FORMAT:
+      means: "A value has the wrong form."
+      do: "Write an [accepted form](values.md#accepted-forms)."
+    E_MACHINE_SHARED:
+      means: "Two clusters name the same machine."
+      do: "Remove it from one of them."
+    E_MASTER_HOST:
+      means: "`master_host` is not a host with a follower FE."
+      do: "Write the address of such a host."
+    E_MISSING_KEY:
+      means: "A required key is missing."
+      do: "Add it."
+    E_MONITORING_HOST:
+      means: "`monitoring.host` is not one of `hosts`."
+      do: "Add it there, perhaps with `fe: none, be: none`."
+    E_NO_BE:
+      means: "No host can store data."
+      do: "Remove `be: none` from a host or from `defaults`."
+    E_NO_SERVICE:
+      means: "A host runs nothing."
+      do: "Give it a service, or delete it."
+    E_PASSWORD:
+      means: "A password stands where the name of a variable belongs."
+      do: "Write the name, and change the password if it was in git."
+    E_PORT_COLLISION:
+      means: "Two services of a machine have the same port."
+      do: "Change one of them."
+    E_PORT_PLACE:
+      means: "A port of the FEs is set for one host, but all FEs share it."
+      do: "Write it under `defaults.ports`."
+    E_PREVIOUS:
+      means: "`generated/cluster.json`, which holds the deployed ports, is broken."
+      do: "Restore it from git. If nothing was ever deployed, delete `generated/`."
+    E_RANGE:
+      means: "A number is too small or too large."
+      do: "Stay within the limits that the message names."
+    E_REPLICATION:
+      means: "`default_replication_num` is higher than the number of BEs."
+      do: "Lower it, or add hosts."
+    E_SHARED_DATA:
+      means: "The setting or release does not fit a cluster on object storage."
+      do: "See [object storage](object-storage.md)."
+    E_SSH_DUPLICATE:
+      means: "Two hosts have the same SSH address and port."
+      do: "Correct `ssh.ssh_host` or `ssh.port`."
+    E_STORAGE_FOLDER:
+      means: "The folder cannot hold data."
+      do: "Write an absolute path that only StarRocks uses."
+    E_STORAGE_SHARED:
+      means: "A folder is used twice, or lies in another one."
+      do: "Give each use its own folder."
+    E_TYPE:
+      means: "A value has the wrong type, such as a list for a number."
+      do: "See the example in the [table of keys](keys.md)."
+    E_UNKNOWN_KEY:
+      means: "There is no such key here."
+      do: "Correct its spelling or indentation. See [all keys](keys.md)."
+    E_VALUE:
+      means: "The key does not take this value."
+      do: "Write what the hint proposes."
+    E_VERSION:
+      means: "The text is not an exact release."
+      do: "Write three numbers, such as `4.1.8`."
+    E_VERSION_WITHDRAWN:
+      means: "StarRocks has withdrawn this release."
+      do: "Use the later one that the hint names."
+    E_YAML_ALIAS:
+      means: "An alias has no complete anchor before it."
+      do: "Write the value itself, or use `defaults`."
+    E_YAML_DEPTH:
+      means: "The file is nested too deeply."
+      do: "Look for a missing bracket or quote."
+    E_YAML_DIRECTIVE:
+      means: "A line begins with `%`."
+      do: "Delete it. The file is always YAML 1.2."
+    E_YAML_DOCUMENTS:
+      means: "The file has a second YAML document."
+      do: "Delete the `---`, or see [several clusters](several-clusters.md)."
+    E_YAML_KEY:
+      means: "A key is not plain text."
+      do: "Write the name of a key."
+    E_YAML_SYNTAX:
+      means: "The text is not valid YAML."
+      do: "Correct the marked line."
+    E_YAML_TAB:
+      means: "A line is indented with a tab."
+      do: "Indent it with spaces."
+    E_YAML_TAG:
+      means: "A value has a YAML tag."
+      do: "Delete the tag, and quote the value if it is text."
+
+warnings:
+  title: Warnings about cluster.yaml
+  about: "The file compiles, but may not do what you mean."
+  codes:
+    N_PORT_MOVED:
+      means: "A service got another port, because the default is taken on its machine."
+      do: "Nothing. To choose the port yourself, write it under `ports`."
+    W_CONF_KEY:
+      means: "This release of StarRocks does not know or ignores a conf line."
+      do: "Correct its name, or delete it."
+    W_CONF_PATH:
+      means: "A setting names a file that the container may lack."
+      do: "[Bring the file](settings.md#files-in-the-containers) with `fe_files` or `be_files`."
+    W_CONF_SECRET:
+      means: "A secret seems to stand in the file."
+      do: "Move it to a [variable](settings.md#secrets) or a file on the machine, and change it."
+    W_FILE_ENCODING:
+      means: "The file is UTF-16, so git cannot show its changes."
+      do: "Save it as UTF-8."
+    W_FOLLOWERS_EVEN:
+      means: "An even number of followers survives no more failures than one follower less."
+      do: "Use three or five, and make the others observers."
+    W_FOLLOWERS_MANY:
+      means: "There are more than seven followers, and every change of metadata waits for most of them."
+      do: "Write `defaults: { fe: none }`, and `fe: follower` at three or five hosts."
+    W_IMAGE_SERVICE:
+      means: "The image looks like that of another service, such as a BE image for the FEs."
+      do: "Correct it. If it holds both, leave it."
+    W_IMAGE_VERSION:
+      means: "The tag of an image differs from `starrocks.version`."
+      do: "Write the same release in both places."
+    W_JAVA_OPTION:
+      means: "The Java of this release may not know a JVM option."
+      do: "Correct or delete it."
+    W_MEMORY_SHARED:
+      means: "The BEs leave too little memory for the FE on the same machine."
+      do: "Leave `mem_limit` out, or set `resources.memory`."
+    W_PASSWORD_NAME:
+      means: "The name of a variable may be the password itself."
+      do: "If it is, move it into a variable, and change it. Otherwise end the name with `_PASSWORD`."
+    W_PORTS:
+      means: "`ports` has no effect at a host without a BE."
+      do: "Delete it, or move it to `cn.ports`."
+    W_PORT_OF_CLIENTS:
+      means: "Linux may give this port to an outgoing connection before the node starts."
+      do: "Choose a port below 32768 before the first deploy. Later, `npm run doctor` says how to reserve it."
+    W_RENAMED_KEY:
+      means: "The key has a new name."
+      do: "Write the new one."
+    W_REPLICATION_HOSTS:
+      means: "There are more replicas than machines with a BE, and each replica needs its own machine."
+      do: "Lower `default_replication_num`, or add hosts."
+    W_SHARED_DATA:
+      means: "With `shared_data`, a host gets a compute node despite `be: none`."
+      do: "Write `cn: none`, or `cn: true` to keep it."
+    W_STORAGE_CAPACITY:
+      means: "StarRocks ignores `capacity`, and uses the whole disk."
+      do: "Use a partition, or set `storage_flood_stage_left_capacity_bytes` in `be_conf`."
+    W_USER_NAME:
+      means: "The user differs from `root` only in its capitals, so it is another user."
+      do: "Write `root`."
+    W_VERSION_UNTRIED:
+      means: "The release is older than the oldest tested one."
+      do: "Use a newer one for a new cluster."
+
+diagnoses:
+  title: Causes that diagnose finds
+  about: "`npm run repair -- diagnose` names one of these for each unhealthy node, and so does a deploy that fails."
+  codes:
+    D_ADDRESS:
+      means: "The node uses another address than the registered one."
+      do: "Check with `ip address` that the machine has the address of `cluster.yaml`."
+    D_BASTION:
+      means: "The bastion cannot be used."
+      do: "Fix the way to it, or correct `ssh.bastion`."
+    D_BLOCKED:
+      means: "A firewall or a missing route is between the nodes."
+      do: "Open the ports that `generated/README.md` lists."
+    D_CLOCK:
+      means: "The clocks of the FEs differ by more than 5 s."
+      do: "Start an NTP client."
+    D_CLUSTER_ID:
+      means: "Its data belongs to another cluster."
+      do: "Check the disk and the machine. If nobody needs the data, move it aside and deploy."
+    D_CONF:
+      means: "The node does not understand a line of its conf."
+      do: "Correct `fe_conf` or `be_conf`."
+    D_CRASHES:
+      means: "The process exits soon after each start."
+      do: "Read the first ERROR in `npm run logs`."
+    D_DATA_LOST:
+      means: "A data folder has become empty."
+      do: "Mount the disk, or see [lost disks](disks.md#a-be-has-lost-a-disk)."
+    D_DOCKER:
+      means: "Docker cannot be used."
+      do: "Run `npm run doctor`."
+    D_DROPPED:
+      means: "The FE was dropped, and still has its old metadata."
+      do: "Deploy: it joins again."
+    D_ENGINE_DISK:
+      means: "The disk of Docker is full."
+      do: "Free some space there."
+    D_FE_NOT_READY:
+      means: "The BE waits for an FE, and none answers."
+      do: "Start the FEs first."
+    D_FE_PORTS_DIFFER:
+      means: "The FEs have different ports."
+      do: "Set them in `defaults.ports`."
+    D_HOST_KEY:
+      means: "The host key is unknown, has changed, or is revoked."
+      do: "Compare the fingerprint at the console, then run `npm run trust`."
+    D_IMAGE:
+      means: "The image is not on the machine."
+      do: "Deploy. If the pull fails, try `docker pull` there."
+    D_JVM:
+      means: "The JVM refuses its options, or its heap is too small."
+      do: "Correct `fe_java_options`, or raise `fe_heap`."
+    D_LEADER_NOT_UP:
+      means: "None of the FEs that the node knows is ready."
+      do: "Start one of them."
+    D_LEADER_UNREACHABLE:
+      means: "The FE that it wants to join is not up."
+      do: "Start that FE."
+    D_LOGIN:
+      means: "The SSH server refuses the key."
+      do: "Put the public key into `authorized_keys`, or correct `ssh.user`."
+    D_LOST_LEADERSHIP:
+      means: "The FE lost the leadership, so it exits and restarts."
+      do: "Wait a minute. If it repeats, look for a slow metadata disk, JVM pauses or a bad network."
+    D_META_DISK:
+      means: "The disk of the metadata is full."
+      do: "Free some space there."
+    D_META_PARTIAL:
+      means: "The metadata is incomplete."
+      do: "Deploy: the FE joins again."
+    D_META_UNREADABLE:
+      means: "The metadata is damaged, or another release wrote it."
+      do: "Go back to the release that ran last. Or, if most other FEs run, stop it, move its metadata aside, and deploy."
+    D_NEWER_META:
+      means: "A newer release wrote a journal entry that this one cannot read."
+      do: "Go back to the newer release, or set `ignore_unknown_log_id` until all FEs run."
+    D_NODE_TYPE:
+      means: "A compute node is registered as a BE, or the reverse."
+      do: "Drop that row, and deploy."
+    D_NOT_DEPLOYED:
+      means: "The node has no container."
+      do: "Deploy."
+    D_NOT_LISTENING:
+      means: "The container runs, but its process does not listen."
+      do: "Wait a minute, then read `npm run logs`."
+    D_NOT_STARTED:
+      means: "Docker could not start the container."
+      do: "Fix the error that Docker reports, and deploy."
+    D_NO_AVX2:
+      means: "The processor has no AVX2, which a BE needs."
+      do: "Use the processor type \"host\", or another machine."
+    D_NO_FORWARDING:
+      means: "The SSH server forwards no ports."
+      do: "Set `AllowTcpForwarding yes` in `sshd_config`."
+    D_NO_ROUTE:
+      means: "The node answers, but the leader cannot reach it."
+      do: "Run `npm run doctor`."
+    D_OLD_ADDRESS:
+      means: "The metadata belongs to an FE with another address."
+      do: "If the machine has a [new address](machines.md#change-the-address-of-a-machine), deploy."
+    D_OOM:
+      means: "The kernel killed the process for lack of memory."
+      do: "Lower `fe_heap` and `mem_limit`, or set `resources.memory`."
+    D_OPEN_FILES:
+      means: "The container may open fewer files than a BE demands."
+      do: "Raise `ulimits.nofile` to 60000 or more."
+    D_OTHER_CLUSTER:
+      means: "The machine belongs to another cluster."
+      do: "Correct the address in `cluster.yaml`."
+    D_OTHER_PROCESSOR:
+      means: "The image is for another processor."
+      do: "Delete the container and the image there, and deploy."
+    D_PERMISSION:
+      means: "The node or the SSH user may not use a folder."
+      do: "Check its owner, mode and SELinux label, or set `ssh: { sudo: true }`."
+    D_PORT_TAKEN:
+      means: "Another program holds a port of the node."
+      do: "Stop that program."
+    D_QUORUM_LOST:
+      means: "No majority of followers is up."
+      do: "Run `npm run repair -- start`, which starts all FEs together."
+    D_RENAMED:
+      means: "The node is registered under another name."
+      do: "Run the statement that `diagnose` shows."
+    D_REVERSE_LOOKUP:
+      means: "The FE waits for the name of its own address."
+      do: "Write the machine into its `/etc/hosts`."
+    D_ROLE_CONFLICT:
+      means: "The metadata has another role than the FE's row."
+      do: "Put the old role back, or change it in `cluster.yaml` and deploy."
+    D_SECOND_CLUSTER:
+      means: "An FE started empty, and founded a second cluster."
+      do: "Stop it, move its metadata aside, and deploy."
+    D_SLOW:
+      means: "The node did not answer in time."
+      do: "Look again in a minute. Then read its logs, and restart it."
+    D_SSH_REFUSED:
+      means: "Nothing listens on the SSH port."
+      do: "Start the SSH server, or correct `ssh.port`."
+    D_STARTING:
+      means: "The node has just started."
+      do: "Look again in a minute."
+    D_STOPPED:
+      means: "Somebody has stopped the node."
+      do: "Run `npm run repair -- start`, or deploy."
+    D_STOPPING:
+      means: "The node is shutting down."
+      do: "Look again in a minute."
+    D_STORAGE_DISK:
+      means: "A storage disk of the BE is full."
+      do: "Free some space, or [add a disk](disks.md)."
+    D_STORAGE_UNWRITABLE:
+      means: "A storage disk is full, read-only or broken."
+      do: "Look at `df -h` and `dmesg` there."
+    D_SUDO:
+      means: "sudo asks for a password."
+      do: "Allow `NOPASSWD` in `/etc/sudoers.d`."
+    D_TOKEN:
+      means: "Its metadata or storage has the token of another cluster."
+      do: "Move that folder aside, and deploy."
+    D_ULIMIT:
+      means: "Docker may not raise the limits of the container."
+      do: "Lower `ulimits`, or raise those of the Docker service."
+    D_UNKNOWN:
+      means: "No known cause matches."
+      do: "Read the first ERROR in `npm run logs`."
+    D_UNREACHABLE:
+      means: "The machine or its network is down."
+      do: "Look at its console. Write `maintenance: true` while it is away."
+    D_WAITS_TO_BE_ADDED:
+      means: "The node runs, but is not registered."
+      do: "Deploy, or run `npm run repair -- register`."
+    D_WRONG_FE_HOST:
+      means: "`starrocks-be.env` names no FE of this cluster."
+      do: "Deploy, which puts the compiled file back."
+    D_WRONG_HELPER:
+      means: "The helper of the FE is down, or no FE of this cluster."
+      do: "Deploy."
+    D_WRONG_MODE:
+      means: "The FE started by IP address while its metadata has a name, or the reverse."
+      do: "Write the hosts as `SHOW FRONTENDS` shows them: [names](cluster-yaml.md#host-names-fqdn-mode) or addresses."

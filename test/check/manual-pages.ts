@@ -1,0 +1,8 @@
+import { readdirSync } from 'node:fs';
+import { DOCS } from '#deploy/install/manual.ts';
+
+export const manualPages = (): string[] => readdirSync(DOCS).map(name => `${DOCS}/${name}`);
+
+/** Returns a page that nobody edits by hand. @param source the file to edit instead */
+export const generatedPage = (source: string, title: string, blocks: readonly string[]): string =>
+  `${[`<!-- Written by \`npm run docs\` from ${source}. -->`, `# ${title}`, ...blocks].join('\n\n')}\n`;

@@ -1,0 +1,63 @@
+import { readFileSync, statSync } from 'node:fs';
+import { lexer } from 'marked';
+import { describe, expect, it } from 'vitest';
+import { INDEX, MANUAL, withMovedPages } from '#deploy/install/manual.ts';
+import { thisRelease } from '#deploy/install/program-files.ts';
+import { planUpdate } from '#deploy/install/update-plan.ts';
+import { headingSlugs } from './heading-slugs.ts';
+import { manualPages } from './manual-pages.ts';
+import { sourcesWithoutComments } from './sources.ts';
+
+const release = thisRelease('');
+
+it.each(['README.md', INDEX, ...manualPages()])('%s has at most about 10 kB: split it by topic', page => {
+  expect(statSync(page).size).toBeLessThan(10_500);
+});
+
+it('a cluster gets every page at the same path: add a new one to install/manual.ts', () => {
+  const pages = Object.fromEntries([INDEX, ...manualPages()].map(page => [page, readFileSync(page, 'utf8')]));
+  expect(Object.keys(MANUAL).toSorted()).toEqual(Object.keys(pages).toSorted());
+  expect(release.action).toMatchObject(pages);
+});
+
+it('every page that a message names is in the repository of a cluster, with that heading', () => {
+  // A text that is only the name of a file is no message. install/ writes pages, and its test follows their links.
+  const named = [...sourcesWithoutComments()]
+    .filter(([path]) => !path.includes('/install/'))
+    .flatMap(
+      ([, text]) => text.match(/(?<=[ (])[\w./-]+\.md\b(#[\w-]+)?|(?<=["'`])[\w./-]+\.md\b(#[\w-]+)?(?=[ ,:])/g) ?? [],
+    );
+  const exists = (link: string): boolean => {
+    const [path = '', heading] = link.split('#');
+    const text = release.action[path];
+    if (text === undefined) return link === 'generated/README.md';
+    return heading === undefined || headingSlugs(lexer(text)).has(heading);
+  };
+  expect(named).toContain('.github/actions/deploy/docs/restore.md#lost-metadata');
+  expect(named.filter(link => !exists(link))).toEqual([]);
+});
+
+describe('the README that release 0.2.0 or 0.3.0 wrote for a cluster', () => {
+  const moved = ['.github/actions/deploy/cluster-yaml.md', '.github/actions/deploy/github.md'];
+  const old = { ...release, action: Object.fromEntries(moved.map(path => [path, 'the old page'])) };
+  const update = (readme: string) =>
+    planUpdate(old, withMovedPages(release, readme), new Map(Object.entries(old.action)), true);
+
+  it.each(['prepare-machines', 'backups', 'bring-data-back', 'another-password-for-root', 'repair'])(
+    'still finds #%s in the index',
+    id => expect(release.action[INDEX]).toContain(`<a id="${id}"></a>`),
+  );
+
+  it('finds the way to each moved page after an update', () => {
+    const { write, remove } = update(moved.map(path => `[more](${path})`).join('\n'));
+    expect(remove).toEqual([]);
+    expect(moved.map(path => /\]\((.+?)\)/.exec(write.get(path) ?? '')?.[1])).toEqual([
+      'docs/cluster-yaml.md',
+      'docs/github.md',
+    ]);
+  });
+
+  it('keeps no old page that it does not link to', () => {
+    expect(update('# Our cluster\n').remove).toEqual(moved);
+  });
+});
