@@ -4,9 +4,9 @@ import { makePlan } from '#deploy/plan/plan.ts';
 import { explore } from '#deploy/prove/explore.ts';
 import { violations } from '#deploy/prove/invariants.ts';
 import { prove } from '#deploy/prove/prove.ts';
+import { BY_SQL } from '#deploy/world/by-sql/table.ts';
 import { newBackend, newFrontend } from '#deploy/world/fresh-world.ts';
 import type { Request } from '#deploy/world/situation.ts';
-import { sqlOperations } from '#deploy/world/sql-operations.ts';
 import type { Step } from '#deploy/world/step.ts';
 import { MAPPED, unknown, type World } from '#deploy/world/world.ts';
 import {
@@ -147,7 +147,7 @@ describe('the proof follows a plan to its last wave', () => {
   });
 
   it('or refuses it, if it sees no effect of a step', () => {
-    const blind = vi.spyOn(sqlOperations.setVolume, 'after').mockImplementation(same => same);
+    const blind = vi.spyOn(BY_SQL.volume, 'after').mockImplementation(same => same);
     onTestFinished(() => blind.mockRestore());
     expect(prove(lake('b'), otherVolume, everything, { waves: [] }).problem).toMatchObject({
       code: 'E_PLAN_UNSAFE',

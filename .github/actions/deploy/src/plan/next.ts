@@ -1,6 +1,7 @@
 import { refuseDifferent, takeOver } from '../rules/adopt.ts';
 import { awaitBackends, awaitFrontends, awaitRebooted, awaitRegistered, awaitStarted } from '../rules/await.ts';
 import { readmitAfterFailure, readmitBackends } from '../rules/blacklist.ts';
+import { applyBySql, withinRelease } from '../rules/by-sql.ts';
 import { withoutHeldMachines } from '../rules/held-machines.ts';
 import {
   addBackends,
@@ -14,11 +15,9 @@ import {
   awaitLeaderOfStarted,
   awaitLeaderToBalance,
   coldStart,
-  createUser,
   found,
   refuseLostMajority,
   setPartialMetadataOfFounderAside,
-  setRootPassword,
 } from '../rules/leader.ts';
 import {
   awaitDrains,
@@ -32,7 +31,7 @@ import {
   removeLeftovers,
   replaceLostBackends,
 } from '../rules/leave.ts';
-import { refreshFiles, rememberPeers, setLocations, setSettings } from '../rules/live.ts';
+import { refreshFiles, rememberPeers } from '../rules/live.ts';
 import { giveUpLostDisks, stopWithoutData } from '../rules/lost-disks.ts';
 import { limitMemory } from '../rules/memory.ts';
 import { copyData, leaveOldData } from '../rules/move-data.ts';
@@ -57,7 +56,6 @@ import {
 } from '../rules/repair.ts';
 import { drainWhatIsInTheWay, restartAgain, restartWhileEnoughVote, rollOut } from '../rules/roll.ts';
 import { blockedBy, firstOf, later, type Rule } from '../rules/rule.ts';
-import { setVolume } from '../rules/shared-data.ts';
 import { startBackendsThatAreDown, startFrontendsThatAreDown } from '../rules/start-nodes.ts';
 import { awaitProxies, awaitTools, refreshIdle, removeTools, startTools } from '../rules/tools.ts';
 import {
@@ -99,9 +97,10 @@ const CONVERGE: readonly Rule[] = [
   awaitLeader,
   // Rules that need a leader.
   readmitBackends,
-  setRootPassword,
-  setVolume,
-  createUser,
+  applyBySql('password'),
+  applyBySql('volume'),
+  // After the storage volume, because the user gets a database for `--check-writes`.
+  applyBySql('user'),
   takeNewAddresses,
   cancelDrains,
   setUnusableMetadataAside,
@@ -119,12 +118,12 @@ const CONVERGE: readonly Rule[] = [
   awaitBackends,
   leaveOldData,
   removeDeadFrontends,
-  setSettings,
+  withinRelease(applyBySql('set')),
   restartWhileEnoughVote,
   changeRoles,
   removeLeftovers,
   removeFrontends,
-  setLocations,
+  applyBySql('label'),
   leaveDeadBackends,
   makeImage,
   saveSwitches,

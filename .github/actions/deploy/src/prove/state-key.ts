@@ -1,6 +1,7 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { sqlEntries } from '../world/by-sql/table.ts';
 import { isUnheard, newestHeartbeat } from '../world/heartbeat.ts';
-import type { BackendRow, ClusterRows, FrontendRow, HostWorld } from '../world/world.ts';
+import type { BackendRow, ClusterRows, FrontendRow, HostWorld, World } from '../world/world.ts';
 import type { Truth } from './fault.ts';
 
 /**
@@ -47,7 +48,7 @@ export function stateKey(desired: ClusterJson, { world, away }: Truth): string {
     const isStrange = !declared.has(address) && !leaving.has(address);
     if (isStrange) named.push(`${address}${frontends.has(address)}${backends.get(address)}`);
   }
-  return `${rows === null ? 'none' : clusterText(rows)}/${named.join('/')}/${folded.sort().join('/')}`;
+  return `${rows === null ? 'none' : clusterText(world, rows)}/${named.join('/')}/${folded.sort().join('/')}`;
 }
 
 /** By BackendId: the FEs that have it on their blacklist. */
@@ -61,8 +62,8 @@ function blacklistTexts({ blacklists = {} }: Truth['world']): ReadonlyMap<string
   return found;
 }
 
-const clusterText = ({ leader, root_open, user_missing, unhealthy_tablets, volume }: ClusterRows): string =>
-  `${leader}${root_open}${user_missing === true}${unhealthy_tablets}${JSON.stringify(volume)}`;
+const clusterText = (world: World, rows: ClusterRows): string =>
+  `${rows.leader},${rows.unhealthy_tablets},${sqlEntries.map(([, entry]) => entry.proofKey(world, rows))}`;
 
 /** Most parts of a world are the same objects as in the world before it, so their texts are cached. */
 const texts = new WeakMap<object, string>();

@@ -1,6 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { plural, someNames } from '#compiler/diagnostics/counted.ts';
 import { upgradeWarnings, versionChange } from '../rules/upgrade.ts';
+import { sqlEntries } from '../world/by-sql/table.ts';
 import { hasMoved } from '../world/moved-machines.ts';
 import { isProxy, isTool } from '../world/place.ts';
 import { lookAt, neverRan, type View } from '../world/situation.ts';
@@ -41,7 +42,7 @@ export function headline(
     ...toolTexts(watching.filter(({ host }) => host !== null && !whole.has(host))),
     ...liveText(steps.filter(({ action }) => action === 'set')),
     ...hostText('registers BEs with the new address', steps, 'readdress'),
-    ...hostText('labels', steps, 'label'),
+    ...sqlTexts(steps),
     ...hostText('changes files on', others, 'refresh'),
     ...hostText('reboots', steps, 'reboot'),
     ...(settings === 0 ? [] : [`changes ${plural(settings, 'setting')} of the deploy`]),
@@ -176,6 +177,14 @@ const liveText = (steps: readonly Step[]): string[] =>
   [...new Set(steps.map(({ reason }) => reason))].map(
     reason => `sets ${reason} live on ${nodesOf(steps.filter(step => step.reason === reason))}`,
   );
+
+const sqlTexts = (all: readonly Step[]): string[] =>
+  sqlEntries.flatMap(([action, entry]) => {
+    const steps = all.filter(step => step.action === action);
+    if (steps.length === 0) return [];
+    const reasons = steps.map(({ reason }) => reason).join(', ');
+    return entry.headline?.({ reasons, hosts: listed(steps.flatMap(({ host }) => host ?? [])) }) ?? [];
+  });
 
 function hostText(verb: string, steps: readonly Step[], action: Action): string[] {
   const where = steps.filter(step => step.action === action).flatMap(step => step.host ?? []);

@@ -1,5 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { unfold } from '../plan/plan.ts';
+import { reviewedWorld } from '../world/by-sql/table.ts';
 import { freshMachine, freshWorld } from '../world/fresh-world.ts';
 import { leavingBetween } from '../world/leaving-between.ts';
 import { convergeAll } from '../world/situation.ts';
@@ -47,17 +48,7 @@ function askedBy(head: ClusterJson, base: ClusterJson, world: World): World {
   }
   const raw = { HttpPort: String(base.fe_ports.http_port) };
   const frontends = world.cluster.value.frontends.map(row => ({ ...row, raw }));
-  const root_open = base.password_env === null && head.password_env !== null;
-  const user_missing = head.user !== undefined && head.user !== base.user;
-  const { volume } = world.cluster.value;
-  const current = JSON.stringify(base.shared_data) === JSON.stringify(head.shared_data);
-  return {
-    ...marked,
-    cluster: known({
-      ...{ ...world.cluster.value, frontends, root_open, user_missing },
-      ...(volume && { volume: { ...volume, current } }),
-    }),
-  };
+  return reviewedWorld({ ...marked, cluster: known({ ...world.cluster.value, frontends }) }, base, head);
 }
 
 const maintained = (head: ClusterJson, world: World): World => ({

@@ -1,3 +1,4 @@
+import { tried } from '../world/by-sql/volume.ts';
 import type { Gate } from '../world/gates.ts';
 import { holds, majority } from '../world/gates.ts';
 import { formerAddress } from '../world/moved-machines.ts';
@@ -5,8 +6,7 @@ import type { FeNode, View } from '../world/situation.ts';
 import { arriving, current, keptRunning, reachable, running } from '../world/situation.ts';
 import type { Next } from '../world/step.ts';
 import { asideStep } from './join.ts';
-import { activate, activations, blocked, blockedBy, machineStep, refusal, step, wave } from './rule.ts';
-import { tried } from './shared-data.ts';
+import { activate, activations, blocked, blockedBy, refusal, step, wave } from './rule.ts';
 import { canBeStarted, startAsBefore, whyDown } from './start-nodes.ts';
 import { balanceIsHeld, versionDiffers } from './upgrade.ts';
 
@@ -130,24 +130,6 @@ export function awaitLeader(v: View): Next | null {
     ? 'Make every machine reachable, then run this again.'
     : 'Restore the FE metadata. If a majority has lost it for good, follow StarRocks’ metadata recovery by hand.';
   return blockedBy([refusal('E_NO_LEADER', null, message, hint)]);
-}
-
-export function setRootPassword(v: View): Next | null {
-  if (v.rows?.root_open !== true) return null;
-  return wave("set root's password", [
-    machineStep(null, 'password', 'root has no password yet', [
-      { kind: 'sql', statement: { kind: 'setRootPassword' } },
-    ]),
-  ]);
-}
-
-/** Comes after the storage volume, because the user gets a database for `--check-writes`. */
-export function createUser(v: View): Next | null {
-  if (v.rows?.user_missing !== true) return null;
-  const reason = `${v.desired.user} does not exist yet, and gets root's password`;
-  return wave('create the StarRocks user for deploys', [
-    machineStep(null, 'user', reason, [{ kind: 'sql', statement: { kind: 'createUser' } }]),
-  ]);
 }
 
 /** Waits for a leader only if tablet balancing was switched off; otherwise `rebalance` has nothing to do. */

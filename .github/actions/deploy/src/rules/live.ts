@@ -2,75 +2,12 @@ import { APP_ENV } from '#compiler/contract/app-env.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { memoize } from '../world/memoize.ts';
 import type { Operation } from '../world/operation.ts';
-import { identityOf, isIdle } from '../world/place.ts';
+import { isIdle } from '../world/place.ts';
 import type { Node, View } from '../world/situation.ts';
-import {
-  chosenMachines,
-  computing,
-  current,
-  peersFor,
-  reachable,
-  roleDiffers,
-  staleFiles,
-  up,
-} from '../world/situation.ts';
+import { chosenMachines, current, peersFor, reachable, roleDiffers, staleFiles } from '../world/situation.ts';
 import type { Next, Step } from '../world/step.ts';
-import { type Container, type HostWorld, locationOf } from '../world/world.ts';
-import { machineStep, seen, step, wave, whatDiffers } from './rule.ts';
-import { balanceIsHeld, versionChange } from './upgrade.ts';
-
-/** Sets the labels of BEs, and clears those that have left cluster.yaml. */
-export function setLocations(v: View): Next | null {
-  const steps = v.backends.flatMap((node): Step[] => {
-    const { host, row } = node;
-    const location = locationOf(v.world, host);
-    if (!node.selected || computing(node) || row === null || location === null || row.location === location) return [];
-    const reason = location === '' ? `cluster.yaml no longer names ${row.location}` : `its location is ${location}`;
-    const statement = { kind: 'setLocation', ...identityOf(node), location } as const;
-    return [step(node, 'label', reason, [{ kind: 'sql', statement }])];
-  });
-  return wave('set location labels', steps);
-}
-
-/** Gives running nodes the settings that they can take over, so that they need no restart. */
-export function setSettings(v: View): Next | null {
-  // Everything restarts then anyway, and the switches of a release change must stay as they are.
-  if (versionChange(v) !== null || balanceIsHeld(v)) return null;
-  const isForAll = v.frontends.every(({ selected, host }) => selected || host.maintenance);
-  const steps = [...v.frontends, ...v.backends].flatMap((node): Step[] => {
-    const { service, container, row } = node;
-    const change = v.world.live_changes?.[node.key];
-    if (!reachable(node) || !up(node, v.memory) || container === null || row === null) return [];
-    if (current(node) && !isChanging(container)) return [];
-    if (change?.from !== container.digest || change.to !== service.digest) return [];
-    if (container.declines === service.digest) return [];
-    if (service.kind === 'fe' ? !isForAll : !mayUpdate(v, row)) return [];
-    const { path, settings, to: digest } = change;
-    const process = { ...seen(node), started_at: container.started_at };
-    const announce = { kind: 'announce', ...process, settings: Object.keys(settings) } as const;
-    const statement = {
-      kind: 'setSettings',
-      service: service.name,
-      node: identityOf(node),
-      settings,
-      ...{ expects: container.digest, digest },
-    } as const;
-    const settle = { kind: 'settle', ...process, digest, path } as const;
-    const again = Object.entries(settings).map(([name, value]) => `${name} = ${value} again`);
-    const reason = current(node) ? again.join(', ') : whatDiffers(v, node);
-    return [step(node, 'set', reason, [announce, { kind: 'sql', statement }, settle])];
-  });
-  return wave('change settings without a restart', steps);
-}
-
-const isChanging = ({ changing = [] }: Container): boolean => changing.length > 0;
-
-/**
- * Only root may change settings of BEs unless somebody has granted it (ColumnPrivilege.java), and a session reaches only the
- * nodes of its own warehouse.
- */
-const mayUpdate = ({ desired }: View, { raw }: NonNullable<Node['row']>): boolean =>
-  desired.user === undefined && /^(default_warehouse)?$/.test(raw['WarehouseName'] ?? '');
+import type { HostWorld } from '../world/world.ts';
+import { machineStep, step, wave } from './rule.ts';
 
 /** Replaces files whose change needs no restart, such as identity keys and app.env. */
 export function refreshFiles(v: View): Next | null {

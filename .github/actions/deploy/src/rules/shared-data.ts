@@ -1,36 +1,6 @@
 import type { Problem } from '../error.ts';
-import type { Operation } from '../world/operation.ts';
-import { type Node, reachable, type View } from '../world/situation.ts';
-import { machineStep, type Rule, refusal, wave } from './rule.ts';
-
-/*
- * Clusters on object storage. StarRocks accepts a storage volume to which it cannot write, and nobody can found the
- * cluster again elsewhere once it has tables. So a deploy writes there before it founds, and before it changes the volume.
- */
-
-/** Operations that prove from the node's machine that the cluster can write to its storage; [] if BEs hold the data. */
-export const tried = ({ desired }: View, { host }: Pick<Node, 'host'>): readonly Operation[] =>
-  desired.shared_data === undefined ? [] : [{ kind: 'tryVolume', host: host.address }];
-
-/** Creates the storage volume, or gives it new properties and secrets. */
-export const setVolume: Rule = v => {
-  const volume = v.rows?.volume;
-  if (volume === undefined || (volume?.current && volume.is_default)) return null;
-  const from = v.frontends.find(reachable);
-  if (from === undefined) return null;
-  const reason =
-    volume === null
-      ? 'the cluster has no storage volume yet'
-      : volume.current
-        ? `${volume.name} is not the default`
-        : 'its properties or secrets differ';
-  return wave('set the storage volume', [
-    machineStep(from.host.address, 'volume', reason, [
-      ...tried(v, from),
-      { kind: 'sql', statement: { kind: 'setVolume' } },
-    ]),
-  ]);
-};
+import type { View } from '../world/situation.ts';
+import { refusal } from './rule.ts';
 
 /** An FE exits if its mode is not that of its metadata, and tables stay where they were created. */
 export function otherStorage(v: View): readonly Problem[] {

@@ -3,15 +3,14 @@ import { DeployError } from '../error.ts';
 import { operationText } from '../world/operation.ts';
 import type { BlacklistStatement, Statement } from '../world/sql-operations.ts';
 import { isAt, sameSwitches } from '../world/world.ts';
+import { isStored, sqlSideOf } from './by-sql.ts';
 import type { Sql } from './client.ts';
-import { type Login, login, type SqlAccess, setPassword } from './login.ts';
+import { type Login, login, type SqlAccess } from './login.ts';
 import { moveBackend, notMoved } from './move-backend.ts';
 import { AGAIN, ELECTION, type Patience, patiently } from './patience.ts';
-import { createUser } from './rights.ts';
 import { backendRows, computeNodeRows, frontendRows } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
-import { type NodeStatement, statementText, switchTexts } from './statements.ts';
-import { readVolume, writeVolume } from './storage-volume.ts';
+import { conflict, type NodeStatement, statementText, switchTexts } from './statements.ts';
 import { readSwitches } from './switches.ts';
 import type { Fault } from './texts.ts';
 
@@ -79,22 +78,12 @@ async function isDoneForNewLogin(access: SqlAccess, statement: Lasting): Promise
 }
 
 async function send(sql: Sql, access: SqlAccess, statement: Lasting): Promise<void> {
+  if (isStored(statement)) return void (await sqlSideOf(statement).send(sql, access, statement));
   switch (statement.kind) {
-    case 'setRootPassword':
-      if (access.password) await setPassword(sql, access.password);
-      return;
-    case 'createUser': {
-      const { user, password, volume } = access;
-      if (password) await createUser(sql, { user, password, isShared: volume !== undefined });
-      return;
-    }
     case 'setSwitches':
       // StarRocks reports an error while one FE is down, but still changes the others (seen): the values of each FE
       // decide.
       for (const text of switchTexts(statement.switches)) await tolerating(sql, text, 'partly');
-      return;
-    case 'setVolume':
-      if (access.volume !== undefined) await writeVolume(sql, access.volume);
       return;
     case 'createImage':
       await sql.query('ALTER SYSTEM CREATE IMAGE');
@@ -121,24 +110,10 @@ async function tolerating(sql: Sql, text: string, fault: Fault): Promise<void> {
  * @param accepted StarRocks has accepted the statement in this run
  * @throws DeployError E_SQL_CONFLICT if SHOW contradicts it
  */
-async function isDone(
-  { sql, root_open, user_missing }: Login,
-  { volume }: SqlAccess,
-  statement: Lasting,
-  accepted: boolean,
-): Promise<boolean> {
+async function isDone(session: Login, access: SqlAccess, statement: Lasting, accepted: boolean): Promise<boolean> {
+  if (isStored(statement)) return sqlSideOf(statement).isDone(session, access, statement);
+  const { sql } = session;
   switch (statement.kind) {
-    case 'setRootPassword':
-      return !root_open;
-    case 'createUser':
-      return !user_missing;
-    case 'setVolume': {
-      if (volume === undefined) return true;
-      const row = await readVolume(sql, volume);
-      if (row !== null && row.location !== volume.location)
-        throw conflict(`the storage volume ${row.name} is at ${row.location}`);
-      return row?.current === true && row.is_default;
-    }
     case 'setSwitches':
       // The values of this FE say nothing about the others, so the statement is sent at least once.
       return accepted && sameSwitches(await readSwitches(sql), statement.switches);
@@ -179,11 +154,6 @@ async function isDone(
       if (row === undefined) throw conflict(`the FE ${statement.host} is no longer registered`);
       return row.role === 'LEADER';
     }
-    case 'setLocation': {
-      const row = await backendAt(sql, statement);
-      if (row === undefined) throw conflict(`the BE ${hostPort(statement.host, statement.port)} is not registered`);
-      return row.location === statement.location;
-    }
   }
 }
 
@@ -205,13 +175,6 @@ async function isAdded(sql: Sql, { kind, host, port }: NodeStatement): Promise<b
     throw conflict(`the FE ${host} is registered as ${row.role}`);
   return true;
 }
-
-const conflict = (what: string) =>
-  new DeployError({
-    code: 'E_SQL_CONFLICT',
-    message: `SHOW disagrees with the plan: ${what}.`,
-    hint: 'Run the plan again and check this node. Nothing was dropped.',
-  });
 
 const withoutEffect = (statement: Lasting) =>
   new DeployError({

@@ -8,6 +8,7 @@ import { ROOT } from '../world/place.ts';
 import { isVoter, leaderRow } from '../world/row.ts';
 import { slowAnswer } from '../world/slow-answer.ts';
 import { type ClusterRows, type Known, known, unknown } from '../world/world.ts';
+import { readDeclared } from './by-sql.ts';
 import type { Sql } from './client.ts';
 import { httpGet } from './http-get.ts';
 import { type Account, aboutPassword, login } from './login.ts';
@@ -15,7 +16,7 @@ import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { checkRights } from './rights.ts';
 import { frontendRows } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
-import { readVolume, type VolumeSettings } from './storage-volume.ts';
+import type { VolumeSettings } from './storage-volume.ts';
 import { type TabletCounts, tabletCounts } from './tablet-health.ts';
 import { withReports } from './tablet-reports.ts';
 import { membersInUtc, SESSION_IN_UTC } from './utc.ts';
@@ -208,7 +209,8 @@ async function clusterRows(
   connect: Connect,
   options: AskOptions,
 ): Promise<ClusterRows> {
-  const { sql, root_open, user_missing } = await login({ connect, ...options });
+  const session = await login({ connect, ...options });
+  const { sql, root_open, user_missing } = session;
   if (options.user !== ROOT && !user_missing) await checkRights(sql, options.user);
   await sql.query(SESSION_IN_UTC);
   const fes = await sql.query('SHOW FRONTENDS');
@@ -221,18 +223,16 @@ async function clusterRows(
   const backends = [...withReports(others.backends, now), ...others.compute_nodes];
   const leader = leaderOf(frontends);
   const totals = await totalsOf(sql, asked === leader, options);
-  return { asked, leader, frontends, backends, ...totals, root_open, user_missing, ...(await volumeOf(sql, options)) };
-}
-
-/** Returns no `volume` if it cannot be read, because null means that the cluster has none. */
-async function volumeOf(sql: Sql, { volume }: AskOptions): Promise<Pick<ClusterRows, 'volume'>> {
-  if (volume === undefined) return {};
-  try {
-    return { volume: await readVolume(sql, volume) };
-  } catch (error) {
-    if (error instanceof SqlFailure) return {};
-    throw error;
-  }
+  return {
+    asked,
+    leader,
+    frontends,
+    backends,
+    ...totals,
+    root_open,
+    user_missing,
+    ...(await readDeclared(session, options)),
+  };
 }
 
 /** Each total is null if the user lacks the privilege OPERATE, which SHOW FRONTENDS does not need. */

@@ -1,6 +1,6 @@
 import { DeployError } from '../error.ts';
+import type { SetSettings } from '../world/by-sql/settings.ts';
 import { asWritten } from '../world/conf-values.ts';
-import type { Statement } from '../world/sql-operations.ts';
 import { isAt } from '../world/world.ts';
 import type { Sql } from './client.ts';
 import { login, type SqlAccess } from './login.ts';
@@ -8,7 +8,6 @@ import { ELECTION, patiently } from './patience.ts';
 import { backendRows, computeNodeRows, type SqlRow } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
 
-type SetSettings = Extract<Statement, { readonly kind: 'setSettings' }>;
 type Values = ReadonlyMap<string, string>;
 
 /**

@@ -69,3 +69,10 @@ export function statementText(statement: NodeStatement): string {
   if (location !== '' && !label.test(location)) refuse('a location label like rack:r1', location);
   return `ALTER SYSTEM MODIFY BACKEND ${where} SET ("labels.location" = "${location}")`;
 }
+
+export const conflict = (what: string) =>
+  new DeployError({
+    code: 'E_SQL_CONFLICT',
+    message: `SHOW disagrees with the plan: ${what}.`,
+    hint: 'Run the plan again and check this node. Nothing was dropped.',
+  });

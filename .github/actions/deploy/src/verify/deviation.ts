@@ -1,3 +1,5 @@
+import type { SqlFinding } from '../world/by-sql/entry.ts';
+
 export type DeviationKind =
   | 'no-leader'
   | 'unknown'
@@ -13,7 +15,6 @@ export type DeviationKind =
   | 'wrong-version'
   | 'wrong-image'
   | 'wrong-ports'
-  | 'wrong-location'
   | 'decommissioned'
   | 'draining'
   | 'stranger'
@@ -24,7 +25,7 @@ export type DeviationKind =
   | 'wrong-clock'
   | 'disks-lost-set'
   | 'replicas-differ'
-  | 'root-open'
+  | SqlFinding['kind']
   | 'no-new-backup'
   | 'no-proven-backup';
 

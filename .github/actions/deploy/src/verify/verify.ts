@@ -14,12 +14,12 @@ import {
   containerAt,
   type FrontendRow,
   isAt,
-  locationOf,
   machineAt,
   nodeKey,
   type World,
 } from '../world/world.ts';
 import { blacklisted } from './blacklisted.ts';
+import { sqlFindings } from './by-sql.ts';
 import { changed } from './changed.ts';
 import type { Deviation, DeviationKind } from './deviation.ts';
 import { drainPace } from './drain-pace.ts';
@@ -59,7 +59,7 @@ export function verify(
   }
   const rows = after.cluster.value;
   const found = [
-    ...clusterAsWhole(desired, rows),
+    ...clusterAsWhole(v, rows),
     ...balanceHeld(desired, after),
     ...blacklisted(v),
     ...identities(own, after, rows),
@@ -133,15 +133,12 @@ const finding = (
   severity: Deviation['severity'] = 'error',
 ): Deviation => ({ kind, severity, node, expected, found, hint });
 
-function clusterAsWhole(desired: ClusterJson, rows: ClusterRows): Deviation[] {
+function clusterAsWhole(v: View, rows: ClusterRows): Deviation[] {
   const found: Deviation[] = [];
   if (rows.leader === null) {
     found.push(finding('no-leader', null, 'one FE with Role LEADER', 'no row says LEADER', startFollowers));
   }
-  if (rows.root_open && desired.password_env !== null) {
-    const hint = 'Deploy again: it sets the password while root has none.';
-    found.push(finding('root-open', null, 'root with the configured password', 'root logs in with no password', hint));
-  }
+  found.push(...sqlFindings(v, null));
   const differ = rows.inconsistent_tablets ?? 0;
   if (differ > 0) {
     const what = `${differ} ${differ === 1 ? 'tablet has replicas' : 'tablets have replicas'} with different data`;
@@ -305,7 +302,7 @@ function backend(v: View, host: CompiledHost, be: BeService, rows: ClusterRows):
   const found = [
     ...decommissioned(node, row),
     ...wrongPorts(node, 'Deploy: the BE restarts with the ports of cluster.yaml.', shownPorts(be, row)),
-    ...(computes(be) ? [] : wrongLocation(node, locationOf(v.world, host), row)),
+    ...sqlFindings(v, node),
   ];
   if (!row.alive) return [...found, dead(node, host, row.err_msg)];
   return [...found, ...wrongVersion(node, v.desired, row.version)];
@@ -321,13 +318,6 @@ function decommissioned(node: string, row: BackendRow): Deviation[] {
     'Deploy: that keeps the BE, because cluster.yaml names it. To remove the BE, take it out of cluster.yaml first.';
   const found = `decommissioning, ${row.tablet_num} tablets left`;
   return [finding('decommissioned', node, 'in service', found, hint)];
-}
-
-function wrongLocation(node: string, wanted: string | null, row: BackendRow): Deviation[] {
-  if (wanted === null || row.location === wanted) return [];
-  const worded = (location: string): string => location || 'no location';
-  const hint = 'Deploy again: it sets the label.';
-  return [finding('wrong-location', node, worded(wanted), worded(row.location), hint)];
 }
 
 /** Alive stays true for about 20 s after a node dies, so only its own answer shows that it runs (seen on a real FE). */

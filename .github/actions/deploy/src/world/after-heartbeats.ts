@@ -1,5 +1,6 @@
 import type { BeService, ClusterJson, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { releaseOfImage } from '#compiler/releases/order.ts';
+import { foundedRows } from './by-sql/table.ts';
 import { withFe } from './change-world.ts';
 import { newBackend, newFrontend } from './fresh-world.ts';
 import { majority } from './gates.ts';
@@ -342,7 +343,6 @@ function elect(desired: ClusterJson, { cluster }: World, machines: Machines): Wo
     const name = feData(host.address)?.name ?? row.name;
     return { ...row, name, version, last_heartbeat: 'now', join: true };
   });
-  const rooted = desired.password_env !== null && founds;
   return known({
     asked: leader,
     leader,
@@ -350,9 +350,9 @@ function elect(desired: ClusterJson, { cluster }: World, machines: Machines): Wo
     backends: knownBackends(desired, machines),
     unhealthy_tablets: 0,
     tablets: founds ? 0 : null,
-    root_open: rooted,
-    user_missing: desired.user !== undefined && founds,
-    ...(desired.shared_data !== undefined && founds && { volume: null }),
+    root_open: false,
+    user_missing: false,
+    ...(founds && foundedRows(desired)),
   });
 }
 

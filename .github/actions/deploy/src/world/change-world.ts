@@ -1,4 +1,13 @@
-import { type ClusterRows, type FeData, type FrontendRow, type HostWorld, known, type World } from './world.ts';
+import {
+  type BackendRow,
+  type ClusterRows,
+  type FeData,
+  type FrontendRow,
+  type HostWorld,
+  isAt,
+  known,
+  type World,
+} from './world.ts';
 
 /** Changes a machine in the world. A machine that did not answer stays unknown. */
 export function onHost(world: World, address: string, change: (machine: HostWorld) => HostWorld): World {
@@ -18,6 +27,9 @@ export function withRows(world: World, change: (rows: ClusterRows) => Partial<Cl
   const { value } = world.cluster;
   return { ...world, cluster: known({ ...value, ...change(value) }) };
 }
+
+export const changedBackend = (world: World, node: Parameters<typeof isAt>[1], change: Partial<BackendRow>): World =>
+  withRows(world, rows => ({ backends: rows.backends.map(row => (isAt(row, node) ? { ...row, ...change } : row)) }));
 
 /** Another FE leads, and the one that led follows it. */
 export function ledBy(world: World, host: string): World {

@@ -2,7 +2,6 @@ import { isName } from '#compiler/contract/address.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { backendAt, computes, placesOf } from './place.ts';
 import { placeOf } from './row.ts';
-import type { Statement } from './sql-operations.ts';
 import { type BackendRow, type ClusterRows, isAt, MAPPED } from './world.ts';
 
 /** Returns the address of a machine, as one of the cluster's own machines looks it up; undefined if that is unknown. */
@@ -36,11 +35,15 @@ export function asDeclared(rows: ClusterRows, hosts: readonly CompiledHost[]): C
   return new Set(owners).size === owners.length ? { ...rows, backends } : rows;
 }
 
+type Address = Parameters<typeof isAt>[1];
+
 /** Returns the statement with the name by which StarRocks knows the BE. */
-export function asRegistered<S extends Statement>(statement: S, { backends }: Pick<ClusterRows, 'backends'>): S {
-  const nameOf = (node: Parameters<typeof isAt>[1]): string =>
-    backends.find(row => isAt(row, node))?.registered ?? node.host;
-  if (statement.kind === 'setSettings')
-    return { ...statement, node: { ...statement.node, host: nameOf(statement.node) } };
-  return 'host' in statement && 'port' in statement ? { ...statement, host: nameOf(statement) } : statement;
+export function asRegistered<S extends { readonly kind: string; readonly node?: Address } & Partial<Address>>(
+  statement: S,
+  { backends }: Pick<ClusterRows, 'backends'>,
+): S {
+  const nameOf = (one: Address): string => backends.find(row => isAt(row, one))?.registered ?? one.host;
+  const { node, host, port } = statement;
+  if (node !== undefined) return { ...statement, node: { ...node, host: nameOf(node) } };
+  return host === undefined || port === undefined ? statement : { ...statement, host: nameOf({ host, port }) };
 }

@@ -1,6 +1,7 @@
-import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { withBlacklistEntry } from './blacklists.ts';
-import { ledBy, onHost, withFe, withRows } from './change-world.ts';
+import { type DeclaringStatement, sqlEntries } from './by-sql/table.ts';
+import { changedBackend, ledBy, onHost, withFe, withRows } from './change-world.ts';
 import { newBackend, newFrontend } from './fresh-world.ts';
 import type { ImageTime } from './situation.ts';
 import type { World } from './world.ts';
@@ -38,10 +39,10 @@ interface OnBlacklists extends AboutNode {
 const kind = <Fields = unknown>(one: StatementKind<Fields>) => one;
 
 /**
- * Every statement that a plan may hold. All may be repeated, because SHOW is asked first. starrocks/statements.ts has the
- * SQL of those about a node, and starrocks/apply-statement.ts carries them out.
+ * Every statement that a plan may hold, besides those of by-sql/table.ts. All may be repeated, because SHOW is asked first.
+ * starrocks/statements.ts has the SQL of those about a node, and starrocks/apply-statement.ts carries them out.
  */
-export const sqlOperations = {
+const sqlOperations = {
   addFollower: kind<AboutNode>({
     text: 'adding the follower',
     after: (world, node) => withFrontend(world, node, 'FOLLOWER'),
@@ -83,10 +84,6 @@ export const sqlOperations = {
     text: 'cancelling the drain of the BE',
     after: (world, node) => changedBackend(world, node, { system_decommissioned: false }),
   }),
-  setLocation: kind<AboutNode & { readonly location: string }>({
-    text: 'labelling the BE',
-    after: (world, { location, ...node }) => changedBackend(world, node, { location }),
-  }),
   addToBlacklist: blacklistChange('blacklisting the BE', id => ({ id, automatic: false })),
   removeFromBlacklist: blacklistChange('ending the blacklisting of the BE', () => null),
   /** Waits for the loads that run now, for a limited time. They go on using the BEs that they began with. */
@@ -106,20 +103,6 @@ export const sqlOperations = {
       return addresses.slice(1).map((_, at) => withSwitches(world, addresses.slice(0, at + 1), switches));
     },
   }),
-  /** Gives settings to a running node, which keeps them until it ends. An FE hands them on to all others. */
-  setSettings: kind<{
-    readonly service: ServiceName;
-    /** Its address, and the port by which the cluster knows it. */
-    readonly node: AboutNode;
-    readonly settings: Readonly<Record<string, string>>;
-    /** Digest of the container, and that of the service with these settings. */
-    readonly expects: string;
-    readonly digest: string;
-  }>({
-    text: 'changing settings of',
-    // `settle` records them. Until then, everybody goes by the conf file.
-    after: world => world,
-  }),
   /** The leader writes its metadata to an image file and sends it to the other FEs. */
   createImage: kind<{ readonly when: ImageTime }>({
     text: 'writing the metadata as an image',
@@ -128,33 +111,27 @@ export const sqlOperations = {
         .filter(row => row.alive)
         .reduce((at, row) => onHost(at, row.host, machine => withFe(machine, withNewImage)), world),
   }),
-  /** Sets the configured password while root has none. */
-  setRootPassword: kind({
-    text: "setting root's password",
-    after: world => withRows(world, () => ({ root_open: false })),
-  }),
-  /** Creates the user of cluster.yaml with the rights that a deploy needs, while the run can log in as root. */
-  createUser: kind({ text: 'creating the user', after: world => withRows(world, () => ({ user_missing: false })) }),
-  /** Creates the storage volume, or gives it the configured properties and secrets, and makes it the default. */
-  setVolume: kind({
-    text: 'setting the storage volume',
-    after: (world, _, { shared_data }) => {
-      const volume = { name: 'volume', location: shared_data?.location ?? '', is_default: true, current: true };
-      return withRows(world, () => ({ volume }));
-    },
-  }),
 };
 
 type Kinds = typeof sqlOperations;
 
-export type Statement = {
-  [Kind in keyof Kinds]: { readonly kind: Kind } & (Kinds[Kind] extends StatementKind<infer Fields> ? Fields : never);
-}[keyof Kinds];
+export type Statement =
+  | DeclaringStatement
+  | {
+      [Kind in keyof Kinds]: { readonly kind: Kind } & (Kinds[Kind] extends StatementKind<infer Fields>
+        ? Fields
+        : never);
+    }[keyof Kinds];
+
+const kinds: Readonly<Record<string, unknown>> = {
+  ...sqlOperations,
+  ...Object.fromEntries(sqlEntries.map(([, entry]) => [entry.kind, entry])),
+};
 
 export type BlacklistStatement = Extract<Statement, OnBlacklists>;
 
 export const statementKind = (statement: Statement): StatementKind<Statement> =>
-  sqlOperations[statement.kind] as StatementKind<Statement>;
+  kinds[statement.kind] as StatementKind<Statement>;
 
 /** Each FE changes its own list, so a broken connection can leave some of them changed. */
 function blacklistChange(text: string, entry: (id: string) => BlacklistEntry | null): StatementKind<OnBlacklists> {
@@ -199,9 +176,6 @@ function movedBackend(world: World, { to, ...node }: AboutNode & { readonly to: 
     }),
   }));
 }
-
-const changedBackend = (world: World, node: AboutNode, change: Partial<BackendRow>): World =>
-  withRows(world, rows => ({ backends: rows.backends.map(row => (isAt(row, node) ? { ...row, ...change } : row)) }));
 
 const withSwitches = (world: World, addresses: readonly string[], switches: Switches): World => ({
   ...world,

@@ -1,5 +1,6 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
+import { SQL_STEP_TITLES } from './by-sql/table.ts';
 import type { Gate } from './gates.ts';
 import { type Operation, stoppedBy } from './operation.ts';
 import { nodeKey } from './world.ts';
@@ -19,7 +20,6 @@ const TITLES = {
   undrain: 'cancel the drain of SERVICE on HOST',
   remove: 'remove SERVICE on HOST',
   convert: 'take SERVICE on HOST out, to change its role',
-  set: 'change settings of SERVICE on HOST live',
   restart: 'restart SERVICE on HOST',
   readmit: 'take SERVICE on HOST off the blacklist',
   copy: 'copy the data of SERVICE on HOST',
@@ -34,10 +34,7 @@ const TITLES = {
   image: 'write the metadata as an image',
   register: 'register SERVICE on HOST',
   readdress: 'register SERVICE with its new address HOST',
-  label: 'label SERVICE on HOST',
-  password: "set root's password",
-  user: 'create the StarRocks user for deploys',
-  volume: 'set the storage volume',
+  ...SQL_STEP_TITLES,
   aside: 'move the metadata on HOST aside',
   refresh: 'refresh files on HOST',
   remember: 'save the list of FEs on HOST',

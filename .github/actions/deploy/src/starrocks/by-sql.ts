@@ -1,0 +1,72 @@
+import { hostPort } from '#compiler/contract/address.ts';
+import type { DeclaringStatement } from '../world/by-sql/table.ts';
+import { type ClusterRows, isAt } from '../world/world.ts';
+import type { Sql } from './client.ts';
+import { type Login, type SqlAccess, setPassword } from './login.ts';
+import { createUser } from './rights.ts';
+import { backendRows } from './rows.ts';
+import { SqlFailure } from './sql-failure.ts';
+import { conflict, statementText } from './statements.ts';
+import { readVolume, writeVolume } from './storage-volume.ts';
+
+/** Statements whose effect the cluster keeps in its metadata. `setLive` carries out the other one. */
+type Stored = Exclude<DeclaringStatement, { readonly kind: 'setSettings' }>;
+
+type Wanted = Pick<SqlAccess, 'volume'>;
+
+/** How StarRocks shows and takes one entry of world/by-sql/table.ts. */
+interface SqlSide<S> {
+  /** Returns its part of the rows; absent if the login or the rows of the nodes show it. */
+  read?(session: Login, wanted: Wanted): Promise<Partial<ClusterRows>>;
+  /** Whether StarRocks shows the effect of the statement. @throws DeployError E_SQL_CONFLICT if it contradicts it */
+  isDone(session: Login, access: SqlAccess, statement: S): boolean | Promise<boolean>;
+  send(sql: Sql, access: SqlAccess, statement: S): Promise<unknown>;
+}
+
+const SIDES: { readonly [S in Stored as S['kind']]: SqlSide<S> } = {
+  setRootPassword: {
+    isDone: ({ root_open }) => !root_open,
+    send: async (sql, { password }) => password && setPassword(sql, password),
+  },
+  createUser: {
+    isDone: ({ user_missing }) => !user_missing,
+    send: async (sql, { user, password, volume }) =>
+      password && createUser(sql, { user, password, isShared: volume !== undefined }),
+  },
+  setVolume: {
+    read: async ({ sql }, { volume }) => (volume === undefined ? {} : { volume: await readVolume(sql, volume) }),
+    async isDone({ sql }, { volume }) {
+      if (volume === undefined) return true;
+      const row = await readVolume(sql, volume);
+      if (row !== null && row.location !== volume.location)
+        throw conflict(`the storage volume ${row.name} is at ${row.location}`);
+      return row?.current === true && row.is_default;
+    },
+    send: async (sql, { volume }) => volume && writeVolume(sql, volume),
+  },
+  setLocation: {
+    async isDone({ sql }, _, statement) {
+      const row = backendRows(await sql.query('SHOW BACKENDS')).find(one => isAt(one, statement));
+      if (row === undefined) throw conflict(`the BE ${hostPort(statement.host, statement.port)} is not registered`);
+      return row.location === statement.location;
+    },
+    send: (sql, _, statement) => sql.query(statementText(statement)),
+  },
+};
+
+export const isStored = (statement: { readonly kind: string }): statement is Stored => statement.kind in SIDES;
+
+export const sqlSideOf = ({ kind }: Stored): SqlSide<Stored> => SIDES[kind];
+
+/** Reads the parts of the rows of all entries. A part that StarRocks does not tell is missing. */
+export async function readDeclared(session: Login, wanted: Wanted): Promise<Partial<ClusterRows>> {
+  const found = {};
+  for (const side of Object.values(SIDES)) {
+    try {
+      Object.assign(found, await side.read?.(session, wanted));
+    } catch (error) {
+      if (!(error instanceof SqlFailure)) throw error;
+    }
+  }
+  return found;
+}

@@ -1,0 +1,17 @@
+import { groupBy } from '../group-by.ts';
+import { sqlEntries } from '../world/by-sql/table.ts';
+import { memoize } from '../world/memoize.ts';
+import type { View } from '../world/situation.ts';
+import type { Deviation } from './deviation.ts';
+
+const byNode = memoize((v: View) => {
+  const differences = sqlEntries.flatMap(([, entry]) => entry.differences(v));
+  const all = differences.flatMap(({ at, finding }): Deviation[] => {
+    const node = at === null || typeof at === 'string' ? at : at.key;
+    return finding === undefined ? [] : [{ severity: 'error', node, ...finding }];
+  });
+  return groupBy(all, ({ node }) => node ?? '');
+});
+
+/** Returns what differs among the things that SQL applies. @param node its key; null for the whole cluster */
+export const sqlFindings = (v: View, node: string | null): readonly Deviation[] => byNode(v).get(node ?? '') ?? [];

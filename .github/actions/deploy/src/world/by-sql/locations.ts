@@ -1,0 +1,43 @@
+import { changedBackend } from '../change-world.ts';
+import { identityOf } from '../place.ts';
+import { computing } from '../situation.ts';
+import { locationOf } from '../world.ts';
+import type { DeclaredBySql, SqlDifference } from './entry.ts';
+
+interface SetLocation {
+  readonly kind: 'setLocation';
+  readonly host: string;
+  readonly port: number;
+  readonly location: string;
+}
+
+/** BEs get their labels, and lose those that have left cluster.yaml. */
+export const locations: DeclaredBySql<SetLocation> = {
+  kind: 'setLocation',
+  title: 'label SERVICE on HOST',
+  text: 'labelling the BE',
+  headline: ({ hosts }) => `labels ${hosts}`,
+  differences: v =>
+    v.backends.flatMap((node): SqlDifference<SetLocation>[] => {
+      const { host, row } = node;
+      const location = locationOf(v.world, host);
+      if (computing(node) || row === null || location === null || row.location === location) return [];
+      return [
+        {
+          wave: 'set location labels',
+          at: node,
+          reason: location === '' ? `cluster.yaml no longer names ${row.location}` : `its location is ${location}`,
+          statement: { kind: 'setLocation', ...identityOf(node), location },
+          finding: {
+            kind: 'wrong-location',
+            expected: location || 'no location',
+            found: row.location || 'no location',
+            hint: 'Deploy again: it sets the label.',
+          },
+        },
+      ];
+    }),
+  after: (world, { location, host, port }) => changedBackend(world, { host, port }, { location }),
+  // The key has the label in the row of each BE.
+  proofKey: () => '',
+};
