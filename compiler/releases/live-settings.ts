@@ -27,7 +27,9 @@ const NEEDS_START: Readonly<Record<Node, ReadonlySet<string>>> = {
     ...['metadata_journal_queue_size', 'mv_plan_cache_max_size', 'pipe_listener_interval_millis'],
     ...['pipe_scheduler_interval_millis', 'refresh_dictionary_cache_thread_num'],
     ...['routine_load_scheduler_interval_millisecond', 'statistic_analyze_task_pool_size'],
-    'tablet_write_log_history_sync_interval_sec',
+    ...['tablet_write_log_history_sync_interval_sec', 'enable_safe_mode', 'enable_iceberg_commit_queue'],
+    ...['iceberg_commit_queue_timeout_seconds', 'star_client_list_timeout_seconds'],
+    ...['star_client_read_timeout_seconds', 'star_client_write_timeout_seconds'],
     // Open connections, or one of two places, keep the old value.
     ...['heartbeat_timeout_second', 'thrift_rpc_timeout_ms', 'mysql_server_version'],
     // They delete or move data at once, on all nodes together. A rolling restart leaves time to stop.
@@ -36,6 +38,11 @@ const NEEDS_START: Readonly<Record<Node, ReadonlySet<string>>> = {
   be: new Set([
     // The BE says OK and changes nothing.
     ...['sys_log_level', 'storage_page_cache_limit', 'block_cache_mem_size', 'block_cache_disk_size'],
+    // The BE reads them only when it starts.
+    ...['spill_max_dir_bytes_ratio', 'jit_lru_cache_size', 'jit_lru_object_cache_size', 'brpc_socket_keepalive'],
+    ...['aws_sdk_logging_trace_enabled', 'put_combined_txn_log_thread_pool_num_max'],
+    ...['pk_index_memtable_flush_threadpool_size', 'pk_index_parallel_compaction_threadpool_size'],
+    'enable_resolve_hostname_to_ip_in_load_error_url',
     // It cannot become smaller, or is refused with some other settings.
     ...['update_compaction_num_threads_per_disk', 'max_compaction_concurrency'],
     // An old name: the object storage client keeps its old value.
@@ -84,3 +91,21 @@ export const liveDefault = (node: Node, name: string, release: string): string |
 
 /** Settings of a BE that hold a fraction. It stores a text that it refuses as a number all the same. */
 export const beFractions: ReadonlySet<string> = new Set(table.be_double);
+
+/**
+ * A node changes these by itself (PublishVersionDaemon.java; exec_env.cpp, datacache.cpp, compaction_scheduler.cpp), so
+ * another value than the default does not show that a person has set it.
+ */
+export const SELF_ADJUSTED: Readonly<Record<Node, ReadonlySet<string>>> = {
+  fe: new Set(['publish_version_max_threads']),
+  be: new Set([
+    ...[
+      'compaction_memory_limit_per_worker',
+      'enable_resource_group_bind_cpus',
+      'starlet_cache_dir',
+      'compact_threads',
+    ],
+    ...['disable_storage_page_cache', 'block_cache_enable', 'datacache_unified_instance_enable'],
+    'enable_datacache_disk_auto_adjust',
+  ]),
+};

@@ -1,5 +1,6 @@
 import { confKind } from '#compiler/releases/conf-names.ts';
 import { beFractions, liveDefault, mutableSettings } from '#compiler/releases/live-settings.ts';
+import { scaled } from '../process/pace.ts';
 import { isAtLeast } from '../process/release.ts';
 import differing from '../transcripts/4.1/be-configs-that-differ.txt';
 import type { Setting } from './heartbeat-message.ts';
@@ -84,6 +85,12 @@ export const changedSettings = (conf: ReadonlyMap<string, string>): Setting[] =>
   ...alwaysDifferent,
 ];
 
+/** Plays a value that a BE takes, and of which it dies soon: `STANDIN_FATAL_SETTING=compact_threads=32`. */
+function dieOf(name: string, value: string | undefined): void {
+  if (process.env['STANDIN_FATAL_SETTING'] === `${name}=${value}`)
+    setTimeout(() => process.exit(134), scaled(2000, 500));
+}
+
 /** What a running BE takes live: the lines of its conf file, then what UPDATE information_schema.be_configs has changed. */
 export class LiveConfig {
   readonly #values: Map<string, string>;
@@ -93,6 +100,7 @@ export class LiveConfig {
     const names = mutableSettings('be', release);
     this.#known = typesOf(release);
     this.#values = new Map(names.map(name => [name, conf.get(name) ?? liveDefault('be', name, release) ?? '']));
+    for (const [name, value] of conf) dieOf(name, value);
   }
 
   get(name: string): string | undefined {
@@ -113,6 +121,7 @@ export class LiveConfig {
     if (!isRead) return `Invalid value of config '${name}': '${value}'`;
     // A BE says OK to another log level, and changes nothing.
     if (name !== 'sys_log_level') this.#values.set(name, value);
+    dieOf(name, value);
     return null;
   }
 }

@@ -144,6 +144,7 @@ function needOf(statement: Statement, name: string): Need {
     case 'replicaStatus':
     case 'beSettings':
     case 'beValues':
+    case 'runningBeValues':
     case 'setConfig':
     case 'persistConfig':
       return onSystem('OPERATE');

@@ -5,7 +5,7 @@ import { newOperation } from '../releases.ts';
 import { whoAmI } from './accounts.ts';
 import { alter } from './alter.ts';
 import { backupRows, dropSnapshot, snapshotRows, taskRows } from './backups.ts';
-import { beValueRows, setBeValue } from './be-values.ts';
+import { beValueRows, runningBeRows, setBeValue } from './be-values.ts';
 import { onBlacklist } from './blacklist.ts';
 import { type ClusterState, emptyState } from './cluster-state.ts';
 import { pushConfig } from './config-push.ts';
@@ -254,6 +254,8 @@ async function lead(fe: FrontendProcess, by: Asker, statement: Statement, nodes:
       return beSettingRows(state, statement.limit);
     case 'beValues':
       return beValueRows(fe, statement.id, statement.names);
+    case 'runningBeValues':
+      return runningBeRows(fe, statement.names);
     case 'setBeValue':
       await setBeValue(fe, statement.id, statement.name, statement.value);
       return null;

@@ -39,6 +39,7 @@ export type Statement =
   | BlacklistStatement
   | { readonly kind: 'showConfig'; readonly pattern: string }
   /** `id`: null for all BEs. */
+  | { readonly kind: 'runningBeValues'; readonly names: readonly string[] }
   | { readonly kind: 'beValues'; readonly id: string | null; readonly names: readonly string[] }
   | { readonly kind: 'setBeValue'; readonly id: string; readonly name: string; readonly value: string }
   | { readonly kind: 'setConfig'; readonly key: string; readonly value: string }
@@ -215,6 +216,10 @@ const grammar: readonly Rule[] = [
   [
     'SELECT BE_ID, NAME, VALUE, `DEFAULT` FROM information_schema\\.be_configs WHERE VALUE <> `DEFAULT` LIMIT (\\d+)',
     ([limit = '']) => ({ kind: 'beSettings', limit: Number(limit) }),
+  ],
+  [
+    `SELECT BE_ID, NAME, VALUE, \`DEFAULT\` FROM information_schema\\.be_configs WHERE MUTABLE AND \\(VALUE <> \`DEFAULT\` OR NAME IN \\(${list}\\)\\) LIMIT \\d+`,
+    ([names = '']) => ({ kind: 'runningBeValues', names: strings(names) }),
   ],
   [
     `SELECT NAME, VALUE FROM information_schema\\.be_configs WHERE BE_ID = (\\d+) AND NAME IN \\(${list}\\)`,

@@ -31,7 +31,7 @@ import {
   removeLeftovers,
   replaceLostBackends,
 } from '../rules/leave.ts';
-import { refreshFiles, rememberPeers } from '../rules/live.ts';
+import { leaveDrift, refreshFiles, rememberPeers } from '../rules/live.ts';
 import { giveUpLostDisks, stopWithoutData } from '../rules/lost-disks.ts';
 import { limitMemory } from '../rules/memory.ts';
 import { copyData, leaveOldData } from '../rules/move-data.ts';
@@ -136,6 +136,7 @@ const CONVERGE: readonly Rule[] = [
   rollOut,
   refreshFiles,
   rememberPeers,
+  leaveDrift,
   removeBackends,
   drainBackends,
   // The cluster needs none of these.

@@ -115,7 +115,7 @@ function inCircles(path: ReadonlyMap<string, string>): Set<string> {
 }
 
 const keyOf = (desired: ClusterJson, state: State): string =>
-  `${stateKey(desired, state)}|${Object.keys(state.memory.started).sort()}|${JSON.stringify(state.memory.images)}|${state.memory.rebooting}|${state.faults}|${state.wounded}`;
+  `${stateKey(desired, state)}|${Object.keys(state.memory.started).sort()}|${JSON.stringify(state.memory.images)}|${state.memory.rebooting}|${state.memory.tried}|${state.faults}|${state.wounded}`;
 
 function judged(desired: ClusterJson, state: State, decision: Next, request: Request): string | null {
   switch (decision.kind) {

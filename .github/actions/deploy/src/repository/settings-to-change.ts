@@ -1,24 +1,33 @@
 import { changedDefinitions } from '../world/changed-definitions.ts';
-import { changedSettings, isConf } from '../world/changed-settings.ts';
-import { liveChanges } from '../world/live-changes.ts';
+import { changedInFile, isConf } from '../world/changed-settings.ts';
+import { liveChanges, type Texts } from '../world/live-changes.ts';
 import { memoryChanges } from '../world/memory-changes.ts';
 import { containerAt, nodeKey, type World } from '../world/world.ts';
 import type { Desired } from './desired.ts';
 
-/** Compares the conf, env and Compose files on the machines with those of this deploy. */
-export function settingsToChange(
-  { cluster, files, digests: known = new Map() }: Desired,
-  { hosts }: World,
-): Pick<World, 'changed_settings' | 'changed_definitions' | 'live_changes' | 'memory_changes'> {
-  const wanted = (address: string, path: string) => files.get(address)?.get(path)?.toString('utf8');
-  const now = (address: string, path: string) => {
+/** Returns the texts that this deploy has for the machines, and those that are there. */
+export function textsOf({ files }: Desired, { hosts }: World): { readonly wanted: Texts; readonly now: Texts } {
+  const wanted: Texts = (address, path) => files.get(address)?.get(path)?.toString('utf8');
+  const now: Texts = (address, path) => {
     const machine = hosts[address];
     return machine?.known === true ? (machine.value.texts?.[path] ?? wanted(address, path)) : undefined;
   };
+  return { wanted, now };
+}
+
+/** Compares the conf, env and Compose files on the machines with those of this deploy. */
+export function settingsToChange(
+  desired: Desired,
+  world: World,
+): Pick<World, 'changed_settings' | 'changed_definitions' | 'live_changes' | 'memory_changes'> {
+  const { cluster, digests: known = new Map() } = desired;
+  const { hosts } = world;
+  const { wanted, now } = textsOf(desired, world);
   const changed = cluster.hosts.flatMap(({ address, files: declared }) =>
     declared.flatMap(({ path, service }) => {
       const [before, after] = service === null || !isConf(path) ? [] : [now(address, path), wanted(address, path)];
-      const change = before === undefined || after === undefined ? '' : changedSettings(before, after);
+      const change =
+        before === undefined || after === undefined ? '' : changedInFile(path, cluster.version, before, after);
       return change === '' ? [] : [[`${address}/${path}`, change] as const];
     }),
   );

@@ -1,8 +1,10 @@
 import { createTwoFilesPatch, OMIT_HEADERS } from 'diff';
 import { hostFile, hostFolder, nameFor } from '#compiler/contract/address.ts';
+import { field } from '#compiler/contract/any-json.ts';
+import { parseJson } from '#compiler/contract/read-cluster-json.ts';
 import { DIGESTS } from '#compiler/emit/kept-digests.ts';
 import { MONITORING } from '#compiler/monitoring/paths.ts';
-import { changedSettings, isConf } from '../world/changed-settings.ts';
+import { changedInFile, isConf } from '../world/changed-settings.ts';
 
 /** A change in generated/, and all machines that have it. */
 export interface FileChange {
@@ -45,19 +47,21 @@ export function fileChanges(base: ReadonlyMap<string, string>, head: ReadonlyMap
 }
 
 /** Returns the settings that differ in the conf files of each machine, by `address/path`. */
-export const settingsBetween = (
+export function settingsBetween(
   base: ReadonlyMap<string, string>,
   head: ReadonlyMap<string, string>,
-): Readonly<Record<string, string>> =>
-  Object.fromEntries(
+): Readonly<Record<string, string>> {
+  const release = String(field(parseJson(head.get('cluster.json') ?? ''), 'version'));
+  return Object.fromEntries(
     [...head].flatMap(([name, after]) => {
       const { address, path = '' } = hostFile(name) ?? {};
       const before = base.get(name);
       if (address === undefined || before === undefined || before === after || !isConf(path)) return [];
-      const changes = changedSettings(before, after);
+      const changes = changedInFile(path, release, before, after);
       return changes === '' ? [] : [[`${address}/${path}`, changes]];
     }),
   );
+}
 
 /** Digests change with every file and tell a reader nothing. */
 const undigested = (text: string | undefined): string | undefined =>

@@ -4,8 +4,9 @@ import { upgradeWarnings, versionChange } from '../rules/upgrade.ts';
 import { sqlEntries } from '../world/by-sql/table.ts';
 import { hasMoved } from '../world/moved-machines.ts';
 import { isProxy, isTool } from '../world/place.ts';
+import { sharedDrift } from '../world/setting-drift.ts';
 import { lookAt, neverRan, type View } from '../world/situation.ts';
-import { type Action, outagesOf, RESTARTS, type Step } from '../world/step.ts';
+import { type Action, outagesOf, RESTARTS, type Step, stoppedNodes } from '../world/step.ts';
 import type { World } from '../world/world.ts';
 import { dataFolders } from './data-folders.ts';
 import { type HostRow, hostRows } from './host-rows.ts';
@@ -102,7 +103,17 @@ export function rolloutDangers(
     ...outagesOf(steps),
     ...(changesRelease && noWayBack.length === 0 ? [RELEASE] : noWayBack),
     ...(waves.some(({ title }) => title === 'restart the leader') ? [LEADER] : []),
+    ...lostSettings(desired, world, steps),
   ];
+}
+
+/** Running values that cluster.yaml does not say end with their process. */
+function lostSettings(desired: ClusterJson, world: World, steps: readonly Step[]): string[] {
+  const stopped = stoppedNodes(steps.flatMap(step => step.operations));
+  return sharedDrift(lookAt(desired, world), (_, { key }) => stopped.has(key)).map(
+    ({ name, running, where, toKeep }) =>
+      `${name} = ${running} is not in cluster.yaml, and is lost with the restart of ${where}. ${toKeep}`,
+  );
 }
 
 const RELEASE =

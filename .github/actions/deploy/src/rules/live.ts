@@ -1,13 +1,34 @@
 import { APP_ENV } from '#compiler/contract/app-env.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { takesSettings } from '../world/by-sql/settings.ts';
 import { memoize } from '../world/memoize.ts';
 import type { Operation } from '../world/operation.ts';
 import { isIdle } from '../world/place.ts';
+import { sharedDrift } from '../world/setting-drift.ts';
 import type { Node, View } from '../world/situation.ts';
 import { chosenMachines, current, peersFor, reachable, roleDiffers, staleFiles } from '../world/situation.ts';
 import type { Next, Step } from '../world/step.ts';
 import type { HostWorld } from '../world/world.ts';
-import { machineStep, step, wave } from './rule.ts';
+import { later, machineStep, refusal, step, wave } from './rule.ts';
+
+/** Names declared settings whose running values differ, where this run can neither set them back nor restarts the node. */
+export function leaveDrift(v: View): Next | null {
+  if (v.world.setting_drift === undefined) return null;
+  const left = sharedDrift(
+    v,
+    ({ declared, live }, node) =>
+      declared && reachable(node) && current(node) && (live === undefined || !takesSettings(v, node)),
+  );
+  const problems = left.map(({ name, running, expected, nodes, where, toKeep }) =>
+    refusal(
+      'E_SETTING_DRIFT',
+      nodes.length === 1 ? (nodes[0]?.host.address ?? null) : null,
+      `${name} is ${running} instead of ${expected} on ${where}, and this run cannot set it back without a restart.`,
+      `A restart takes it back: \`npm run repair -- restart\`. ${toKeep}`,
+    ),
+  );
+  return problems.length === 0 ? null : later(problems);
+}
 
 /** Replaces files whose change needs no restart, such as identity keys and app.env. */
 export function refreshFiles(v: View): Next | null {

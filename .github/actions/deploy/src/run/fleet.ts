@@ -10,8 +10,10 @@ import { hasMovedPort, LiveCluster } from '../starrocks/live-cluster.ts';
 import { accountOf } from '../starrocks/login.ts';
 import { volumeSettings } from '../starrocks/storage-volume.ts';
 import { changesByItself } from '../world/blacklists.ts';
+import { type SetSettings, withSettings } from '../world/by-sql/settings.ts';
 import type { Operation } from '../world/operation.ts';
 import { placesOf } from '../world/place.ts';
+import { hasEndedBetween, withoutEndedProcesses } from '../world/setting-drift.ts';
 import type { Statement } from '../world/sql-operations.ts';
 import { type ClusterRows, known, unknown, type World } from '../world/world.ts';
 import type { Fleet, Scope } from './contract.ts';
@@ -38,6 +40,8 @@ export class Machines implements Fleet {
   readonly #sessions: Sessions;
   readonly live: LiveCluster;
   readonly #signal: AbortSignal | undefined;
+  /** Settings that nodes have taken since the last observation. */
+  readonly #given: SetSettings[] = [];
 
   constructor({ desired, provenance, connection, password, parallelism, secrets, ...rest }: MachinesOptions) {
     const { cluster, files } = desired;
@@ -125,7 +129,10 @@ export class Machines implements Fleet {
       this.live.answers(moved, settled, cluster),
       this.live.keepalivedAnswers(asked, hosts),
     ]);
-    const world = { ...before, hosts, cluster, answers: { ...before.answers, ...answers, ...late, ...moving } };
+    // The running values are read only once: a query that BEs run may hang while one of them restarts.
+    const given = this.#given.splice(0).reduce(withSettings, before);
+    const earlier = withoutEndedProcesses(given, key => hasEndedBetween(before.hosts, hosts, key));
+    const world = { ...earlier, hosts, cluster, answers: { ...before.answers, ...answers, ...late, ...moving } };
     const [switches, blacklists] = await Promise.all([
       cluster.known ? this.live.switches(hosts) : {},
       cluster.known && (of === 'all' || changesByItself(before)) ? this.live.blacklists(world) : {},
@@ -150,6 +157,7 @@ export class Machines implements Fleet {
   async #apply(statement: Statement, told?: (progress: string) => void): Promise<void> {
     try {
       await this.live.apply(statement, { told, signal: this.#signal });
+      if (statement.kind === 'setSettings') this.#given.push(statement);
     } catch (error) {
       // Without this, each further run would try the same in vain.
       if (statement.kind === 'setSettings' && error instanceof DeployError && error.problem.code === 'E_SETTING') {

@@ -22,6 +22,7 @@ import { notDeployed } from './not-deployed.ts';
 import { asAdopted, isSuperseded, planFrom, unapproved, unsafe } from './planning.ts';
 import { type Clients, endClients } from './play-clients.ts';
 import { learn, newState, type RunOptions, type RunState } from './run-state.ts';
+import { withSettingDrift } from './setting-drift.ts';
 import { unlock } from './unlock.ts';
 import { unreachedProblems, withoutConsequences } from './unreached-problems.ts';
 
@@ -59,12 +60,14 @@ async function carryOut(run: Run): Promise<void> {
   onProgress({ host: null, service: null, doing: 'observing' });
   const seen = await machines.connect();
   learn(state, { problems: unreachedProblems(machines.unreached, request.hosts) });
-  const { world, notes } = await withLeaving(options, machines, seen);
-  learn(state, { before: world, world, notes });
+  const { world: observed, notes } = await withLeaving(options, machines, seen);
+  learn(state, { before: observed, world: observed, notes });
   if (mode === 'diagnose') return;
   if (mode === 'logs') return learn(state, { logs: await collectLogs(options, machines) });
-  if (mode === 'unlock') return learn(state, await unlock(options, machines, world));
-  if (mode === 'drift' && isLocked(world)) return void Object.assign(state, { ended: 'locked', problems: [] });
+  if (mode === 'unlock') return learn(state, await unlock(options, machines, observed));
+  if (mode === 'drift' && isLocked(observed)) return void Object.assign(state, { ended: 'locked', problems: [] });
+  const world = await withSettingDrift(options, machines, observed);
+  learn(state, { before: world, world });
   if (VERBS[mode].kind !== 'observe') {
     if (!(await deploy(run, world))) return;
   } else {

@@ -4,10 +4,12 @@ import { SINCE } from '#compiler/releases/release-table.ts';
 import { DeployError } from '../error.ts';
 import { Semaphore } from '../semaphore.ts';
 import { closedPort } from '../ssh/closed-port.ts';
+import type { SetSettings } from '../world/by-sql/settings.ts';
 import { runsAtLeast } from '../world/graceful-exit.ts';
 import { isOurs, movingAddress } from '../world/moving-address.ts';
 import { isTool, placesOf, servicesOf } from '../world/place.ts';
 import { asDeclared, asRegistered } from '../world/registered.ts';
+import type { RunningSetting, RunningSettings } from '../world/running-settings.ts';
 import { holders, lookAt, members } from '../world/situation.ts';
 import type { BlacklistStatement, Statement } from '../world/sql-operations.ts';
 import { otherCluster } from '../world/strangers.ts';
@@ -35,11 +37,14 @@ import type { Account, SqlAccess } from './login.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { observeRunningJobs, type RunningJobs } from './running-jobs.ts';
 import { LoadWaits, readLoads, type Watcher } from './running-loads.ts';
+import { readBeSettings, readFeSettings } from './running-settings.ts';
 import { observeScarceTablets } from './scarce-tablets.ts';
 import { setLive } from './set-live.ts';
+import { setOnOneFe } from './set-on-one-fe.ts';
 import type { VolumeSettings } from './storage-volume.ts';
 import { readSwitches } from './switches.ts';
 import { observeLowReplicaTables, observeThinTables } from './thin-tables.ts';
+import { type NodeHealth, trySettings } from './try-settings.ts';
 import { tryStorage } from './try-storage.ts';
 import { readCloneError, readUnhealthyTablets } from './unhealthy-tablets.ts';
 import { observeWideTables } from './wide-tables.ts';
@@ -57,6 +62,8 @@ export type Gate = Pick<SqlAccess, 'connect'>;
 
 /** Number of nodes that are asked at the same time. */
 const AT_ONCE = 64;
+
+const TRIAL_POLL_MS = 500;
 
 /** The StarRocks cluster that runs on the machines: answers questions and carries out statements. */
 export class LiveCluster {
@@ -291,16 +298,47 @@ export class LiveCluster {
   }
 
   /**
-   * Finds tables that have one or two replicas, through the first FE that answers. A BE runs that query. If the BE is
-   * silent, the query hangs, and the FE that closes its session accepts no others for 40 s (seen).
+   * Returns the FE through which a query can go that BEs run. If a BE is silent, the query hangs, and the FE that closes its
+   * session accepts no others for 40 s (seen).
    */
-  async thinTables(world: World): Promise<Known<ThinTables>> {
+  #wayToBackends(world: World): Known<Ask> {
     const silent = holders(lookAt(this.#desired, world)).find(
       ({ host, row, answers }) => !host.maintenance && row?.alive === true && answers === null,
     );
     if (silent !== undefined) return unknown(`${silent.key} does not answer`);
     const ask = this.frontends().find(({ address }) => doesAnswer(world.answers, nodeKey(address, 'starrocks-fe')));
-    return ask === undefined ? unknown('no FE answers') : observeThinTables(ask, this.#options);
+    return ask === undefined ? unknown('no FE answers') : known(ask);
+  }
+
+  /** Finds tables that have one or two replicas. */
+  async thinTables(world: World): Promise<Known<ThinTables>> {
+    const way = this.#wayToBackends(world);
+    return way.known ? observeThinTables(way.value, this.#options) : way;
+  }
+
+  /**
+   * Reads the settings of the nodes that answer, with one query for each FE and one for all BEs.
+   * @param ofBes names of settings that count even if they have their defaults
+   */
+  async runningSettings(world: World, ofBes: readonly string[]): Promise<RunningSettings> {
+    const v = lookAt(this.#desired, world);
+    const asKnown = (settings: readonly RunningSetting[] | null | undefined) =>
+      settings == null ? unknown('StarRocks did not tell them') : known(settings);
+    const frontends = v.frontends.flatMap(({ key, host, answers }) => {
+      const ask = answers === true ? this.#ways.ask(host.address) : undefined;
+      return ask === undefined
+        ? []
+        : askFe(ask, this.#options, readFeSettings).then(all => [key, asKnown(all)] as const);
+    });
+    const backends = async () => {
+      const nodes = v.backends.filter(({ row, answers }) => row?.alive === true && answers === true);
+      const way = this.#wayToBackends(world);
+      if (nodes.length === 0) return [];
+      if (!way.known) return nodes.map(({ key }) => [key, way] as const);
+      const byId = await askFe(way.value, this.#options, sql => readBeSettings(sql, ofBes));
+      return nodes.map(({ key, row }) => [key, asKnown(byId?.get(row?.id ?? ''))] as const);
+    };
+    return Object.fromEntries((await Promise.all([Promise.all(frontends), backends()])).flat());
   }
 
   /** Reads these settings of the BEs that run, through the first FE that was reached. */
@@ -327,11 +365,36 @@ export class LiveCluster {
     const asks = this.frontends();
     const ask = asks.find(({ address }) => address === asked) ?? (isOfFe ? undefined : asks[0]);
     if (ask === undefined) throw noFrontend();
-    const sql = { ...this.#options, connect: () => ask.forward(ask.address, this.#options.query_port) };
-    const told = rows.known ? asRegistered(statement, rows.value) : statement;
-    if (told.kind === 'setSettings') await setLive(sql, told);
-    else if (told.kind === 'transferLeader') await handLeadershipOver(sql, told);
-    else await applyStatement(sql, told);
+    const sql = this.#accessTo(ask);
+    const told = <S extends Statement>(one: S): S => (rows.known ? asRegistered(one, rows.value) : one);
+    if (statement.kind === 'transferLeader') await handLeadershipOver(sql, told(statement));
+    else if (statement.kind !== 'setSettings') await applyStatement(sql, told(statement));
+    else if (statement.trial !== true) await setLive(sql, told(statement));
+    else {
+      const { fe_ready, be_ready } = this.#desired.timeouts;
+      await trySettings(told(statement), {
+        access: isOfFe ? { ...sql, setAlone: values => setOnOneFe(ask, values, this.#options) } : sql,
+        otherFes: isOfFe ? asks.filter(one => one !== ask).map(one => this.#accessTo(one)) : [],
+        look: () => this.#healthOf(statement, rows),
+        patience: { limitMs: (isOfFe ? fe_ready : be_ready) * 1000, pauseMs: TRIAL_POLL_MS },
+        progress: watcher?.told,
+      });
+    }
+  }
+
+  #accessTo(ask: Ask): SqlAccess {
+    return { ...this.#options, connect: () => ask.forward(ask.address, this.#options.query_port) };
+  }
+
+  /** Asks the node of this statement whether it answers, and the leader for its row. */
+  async #healthOf({ node, service }: SetSettings, before: World['cluster']): Promise<NodeHealth> {
+    const hosts = this.#desired.hosts.filter(({ address }) => address === node.host);
+    const [cluster, answers] = await Promise.all([
+      this.rows({ hosts: {}, cluster: before }),
+      this.answers(hosts, {}, before),
+    ]);
+    const v = lookAt({ ...this.#desired, hosts }, { hosts: {}, cluster, answers, leaving: [], switches: {} });
+    return [...v.frontends, ...v.backends].find(one => one.service.name === service) ?? { row: null, answers: null };
   }
 
   async #changeBlacklists({ kind, frontends, ...node }: BlacklistStatement, rows: World['cluster']): Promise<void> {

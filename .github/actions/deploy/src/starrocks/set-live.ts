@@ -1,6 +1,6 @@
 import { DeployError } from '../error.ts';
 import type { SetSettings } from '../world/by-sql/settings.ts';
-import { asWritten } from '../world/conf-values.ts';
+import { asWritten, isShownAs } from '../world/conf-values.ts';
 import { isAt } from '../world/world.ts';
 import type { Sql } from './client.ts';
 import { login, type SqlAccess } from './login.ts';
@@ -10,26 +10,50 @@ import { SqlFailure } from './sql-failure.ts';
 
 type Values = ReadonlyMap<string, string>;
 
+export interface SettingAccess extends SqlAccess {
+  /** Tries to give settings to this FE alone. Those that it lacks afterwards go by SQL, and reach all FEs. */
+  readonly setAlone?: (values: SetSettings['settings']) => Promise<void>;
+}
+
 /**
  * Gives settings to a running node, and reads them back there.
  * @param access to the FE itself, or to any FE for a BE
+ * @returns the values that it had instead, and whether any of them was changed by SQL
  * @throws DeployError E_SETTING if the node needs a restart for a setting, E_SETTING_VALUE if it needs another value
  */
-export async function setLive(access: SqlAccess, statement: SetSettings, patience = ELECTION): Promise<void> {
+export async function setLive(
+  access: SettingAccess,
+  statement: SetSettings,
+  patience = ELECTION,
+): Promise<{ readonly before: SetSettings['settings']; readonly bySql: boolean }> {
+  const names = Object.keys(statement.settings);
+  const before: Record<string, string> = {};
+  let bySql = false;
   await patiently(patience, async () => {
     const { sql } = await login(access);
     try {
       const way = await wayTo(sql, statement);
-      const names = Object.keys(statement.settings);
-      for (const name of missing(await way.read(names), statement)) await set(sql, way, name, statement);
-      const now = await way.read(names);
+      let now = await way.read(names);
+      for (const name of missing(now, statement)) {
+        const old = now.get(name);
+        if (old !== undefined && QUOTABLE.test(old)) before[name] ??= asWritten(old);
+      }
+      if (access.setAlone !== undefined && missing(now, statement).length > 0) {
+        await access.setAlone(statement.settings);
+        now = await way.read(names);
+      }
+      for (const name of missing(now, statement)) {
+        bySql = true;
+        await set(sql, way, name, statement);
+      }
+      now = await way.read(names);
       const [name] = missing(now, statement);
-      if (name === undefined) return;
-      throw refused(statement, name, `it still has ${now.get(name) ?? 'no such setting'}`);
+      if (name !== undefined) throw refused(statement, name, `it still has ${now.get(name) ?? 'no such setting'}`);
     } finally {
       sql.close();
     }
   });
+  return { before, bySql };
 }
 
 /** How settings of one node are read and set. */
@@ -70,14 +94,10 @@ const valuesOf = (rows: readonly SqlRow[], name: string, value: string): Values 
   new Map(rows.map(row => [row[name] ?? '', row[value] ?? '']));
 
 const missing = (values: Values, { settings }: SetSettings): string[] =>
-  Object.entries(settings).flatMap(([name, value]) => (isSame(values.get(name), value) ? [] : [name]));
-
-/** StarRocks shows a list as `[a, b]`, and 0.50 as 0.5. */
-function isSame(shown: string | undefined, wanted: string): boolean {
-  const plain = asWritten(shown ?? '');
-  if (plain === '') return false;
-  return plain === wanted.replaceAll(', ', ',') || Number(plain) === Number(wanted);
-}
+  Object.entries(settings).flatMap(([name, value]) => {
+    const shown = values.get(name);
+    return shown !== undefined && isShownAs(shown, value) ? [] : [name];
+  });
 
 async function set(sql: Sql, way: Way, name: string, statement: SetSettings): Promise<void> {
   try {
@@ -95,9 +115,11 @@ async function set(sql: Sql, way: Way, name: string, statement: SetSettings): Pr
 /** A node that starts with such a value ends at once (ConfigBase.java, configbase.cpp). */
 const BAD_VALUE = /failed to set config|invalid value of config/i;
 
+const QUOTABLE = /^[^"'\\$`\p{Cc}]*$/u;
+
 /** The planner lets only such names and values through. */
 function text(value: string): string {
-  if (!/^[^"'\\$`\p{Cc}]+$/u.test(value)) throw new Error('a setting with quotes or escapes was to be set live');
+  if (!QUOTABLE.test(value)) throw new Error('a setting with quotes or escapes was to be set live');
   return `"${value}"`;
 }
 

@@ -1,3 +1,4 @@
+import { SELF_ADJUSTED } from '#compiler/releases/live-settings.ts';
 import type { Settings, StorageDisk, ThinTables, VolumeSeen } from './cluster-seen.ts';
 import { sqlName } from './quoting.ts';
 import { OWN_DATABASE } from './replicas.ts';
@@ -37,17 +38,11 @@ export function beSettings(rows: readonly SqlRow[]): Record<string, Settings> {
   const found: Record<string, Record<string, string>> = {};
   for (const row of rows) {
     const { BE_ID: id = '', NAME: name = '', VALUE: value = '' } = row;
-    if (!isSame(value, row['DEFAULT'] ?? '') && !OF_BE.has(name)) found[id] = { ...found[id], [name]: value };
+    if (!isSame(value, row['DEFAULT'] ?? '') && !SELF_ADJUSTED.be.has(name))
+      found[id] = { ...found[id], [name]: value };
   }
   return found;
 }
-
-/** A BE changes these itself when it starts (exec_env.cpp, datacache.cpp, compaction_scheduler.cpp). */
-const OF_BE = new Set([
-  ...['compaction_memory_limit_per_worker', 'enable_resource_group_bind_cpus', 'starlet_cache_dir', 'compact_threads'],
-  ...['disable_storage_page_cache', 'block_cache_enable', 'datacache_unified_instance_enable'],
-  'enable_datacache_disk_auto_adjust',
-]);
 
 /** The BE prints `1` where its default is written as `1.0`, prints lists without blanks, and fills in its own folder. */
 function isSame(value: string, written: string): boolean {
@@ -86,16 +81,12 @@ export function storageVolume(row: SqlRow): VolumeSeen {
 
 export const FE_SETTINGS = 'ADMIN SHOW FRONTEND CONFIG';
 
-/** @returns the present name of a setting by each older one: StarRocks prints `[disable_balance]` */
+/** Returns the older names in a row of `FE_SETTINGS`: StarRocks prints `[disable_balance]`. */
+export const aliasesIn = (row: SqlRow): string[] => row['AliasNames']?.match(/\w+/g) ?? [];
+
+/** @returns the present name of a setting by each older one */
 export const feAliases = (rows: readonly SqlRow[]): Settings =>
-  Object.fromEntries(
-    rows.flatMap(row =>
-      (row['AliasNames'] ?? '')
-        .replace(/^\[|\]$/g, '')
-        .split(', ')
-        .flatMap(alias => (alias === '' ? [] : [[alias, row['Key'] ?? '']])),
-    ),
-  );
+  Object.fromEntries(rows.flatMap(row => aliasesIn(row).map(alias => [alias, row['Key'] ?? ''])));
 
 export const feSettings = (rows: readonly SqlRow[]): Settings =>
   Object.fromEntries(rows.map(row => [row['Key'] ?? '', row['Value'] ?? '']));

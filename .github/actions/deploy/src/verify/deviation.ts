@@ -15,6 +15,8 @@ export type DeviationKind =
   | 'wrong-version'
   | 'wrong-image'
   | 'wrong-ports'
+  | 'set-by-hand'
+  | 'settings-unread'
   | 'decommissioned'
   | 'draining'
   | 'stranger'

@@ -24,6 +24,7 @@ import { changed } from './changed.ts';
 import type { Deviation, DeviationKind } from './deviation.ts';
 import { drainPace } from './drain-pace.ts';
 import { lostData } from './lost-data.ts';
+import { setByHand, unreadSettings } from './settings.ts';
 import { span } from './time-span.ts';
 import { brokenTools } from './tools.ts';
 
@@ -73,9 +74,12 @@ export function verify(
       ...disksLostSet(host, after),
     ]),
     ...undeclared(v),
+    ...setByHand(v),
     ...(before === null ? [] : changed([...desired.hosts, ...after.leaving], before, rows, named)),
   ];
-  return [...found.map(stoppedOnPurpose(after)), ...brokenTools(own, after)];
+  // A node that fails keeps the others from telling their settings, and is the greater news.
+  const unread = found.some(({ severity }) => severity === 'error') ? [] : unreadSettings(v);
+  return [...found.map(stoppedOnPurpose(after)), ...unread, ...brokenTools(own, after)];
 }
 
 /** Leaves out machines of other clusters: the run reports these, and all that they show is about the other one. */

@@ -1,5 +1,6 @@
 import { holdsSecret } from '#compiler/rules/secret-conf.ts';
 import { confValues } from './conf-values.ts';
+import { liveSettings } from './live-changes.ts';
 
 /** Whether the file has lines `key = value`. */
 export const isConf = (path: string): boolean => /\.(conf|env)$/.test(path);
@@ -15,6 +16,17 @@ const SHOWN = 3;
  */
 export const changedSettings = (before: string, after: string): string =>
   changedValues(confValues(before, {}), confValues(after, {}));
+
+/** Does the same for a file of a machine. If only some of its lines need a restart, it says which. */
+export function changedInFile(path: string, release: string, before: string, after: string): string {
+  const node = path.endsWith('/fe.conf') ? 'fe' : 'be';
+  const live = path.endsWith('.conf') ? liveSettings(node, release, { before, after, changing: [] }) : {};
+  const [free, costly] = [true, false].map(isLive => {
+    const part = (text: string) => new Map([...confValues(text, {})].filter(([name]) => name in live === isLive));
+    return changedValues(part(before), part(after));
+  });
+  return free && costly ? `${costly} needs the restart, and ${free} comes with it` : changedSettings(before, after);
+}
 
 /** Does the same for values by their names. */
 export function changedValues(was: ReadonlyMap<string, string>, is: ReadonlyMap<string, string>): string {

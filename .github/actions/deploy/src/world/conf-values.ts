@@ -1,3 +1,5 @@
+import { truthWord } from '#compiler/rules/truth-word.ts';
+
 const LATER = ['JAVA_OPTS_FOR_JDK_11', 'JAVA_OPTS_FOR_JDK_9_AND_LATER', 'JAVA_OPTS_FOR_JDK_9'];
 
 /** Returns the JVM options that the start script uses: the line for a later Java if there is one, else the general line. */
@@ -13,6 +15,23 @@ export function heapMib(conf: ReadonlyMap<string, string>): number {
 
 /** Returns a value as a conf file has it: StarRocks shows a list as `[a, b]`. */
 export const asWritten = (shown: string): string => shown.replace(/^\[(.*)\]$/, '$1').replaceAll(', ', ',');
+
+/** Returns what a value means for a setting that is true or false; undefined if it is no such value. */
+export const truthOf = (value: string): boolean | undefined =>
+  /^[01]$/.test(value) ? value === '1' : truthWord(value);
+
+const WHOLE = /^[+-]?\d+$/;
+const FRACTION = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
+
+/** Whether StarRocks shows this for a value that was written so: `true` for 1, 80 for 080, 5.0E-5 for 0.00005. */
+export function isShownAs(shown: string, written: string): boolean {
+  if (shown === 'true' || shown === 'false') return String(truthOf(written)) === shown;
+  if (WHOLE.test(shown) && WHOLE.test(written)) return BigInt(shown) === BigInt(written);
+  // A BE prints six digits of a fraction.
+  if (FRACTION.test(shown) && FRACTION.test(written))
+    return Number(shown).toPrecision(6) === Number(written).toPrecision(6);
+  return asWritten(shown) === asWritten(written);
+}
 
 type Setting = readonly [name: string, value: string];
 type Variables = Readonly<Record<string, string>>;

@@ -6,12 +6,12 @@ import { textsInFolder } from '#compiler/emit/texts-in-folder.ts';
 import { confKind } from '#compiler/releases/conf-names.ts';
 import { isLive, liveDefault, type Node } from '#compiler/releases/live-settings.ts';
 import { holdsSecret } from '#compiler/rules/secret-conf.ts';
-import { asWritten, confValues } from './conf-values.ts';
+import { asWritten, confValues, truthOf } from './conf-values.ts';
 import { servicesOf } from './place.ts';
 import { containerAt, type LiveChange, nodeKey, type World } from './world.ts';
 
 /** Returns the text of a machine's file; undefined if there is none or it is not known. */
-type Texts = (address: string, path: string) => string | undefined;
+export type Texts = (address: string, path: string) => string | undefined;
 
 /**
  * Returns what running nodes can take over without a restart, by node key. A node that differs in anything else is missing:
@@ -20,10 +20,11 @@ type Texts = (address: string, path: string) => string | undefined;
  * @param of.known digests that earlier releases gave
  */
 export function liveChanges(
-  { hosts, version }: ClusterJson,
+  desired: ClusterJson,
   { wanted, now, known }: { readonly wanted: Texts; readonly now: Texts; readonly known: KnownDigests },
   world: Pick<World, 'hosts'>,
 ): Readonly<Record<string, LiveChange>> {
+  const { hosts, version } = desired;
   const shared = new Shared();
   const found: Record<string, LiveChange> = {};
   for (const host of hosts) {
@@ -47,35 +48,32 @@ export function liveChanges(
         found[key] = { from, to: digest, path, settings };
     }
   }
-  return sameOnAllFrontends(hosts, version, wanted, found);
+  const isForAll = isForAllFrontends(desired, wanted);
+  return Object.fromEntries(
+    Object.entries(found).filter(
+      ([key, { settings }]) => !key.endsWith('/starrocks-fe') || Object.entries(settings).every(isForAll),
+    ),
+  );
 }
 
-const confPath = ({ files }: CompiledHost, name: string): string =>
+export const confPath = ({ files }: CompiledHost, name: string): string =>
   files.find(({ path, service }) => service === name && /^conf\/.*\.conf$/.test(path))?.path ?? '';
 
-/** StarRocks sets a value on all FEs at once, so an FE that is to keep another one rules that out. */
-function sameOnAllFrontends(
-  hosts: ClusterJson['hosts'],
-  release: string,
+/** Returns whether every FE is to have a value. StarRocks sets it on all at once, so one that is to keep another rules that out. */
+export function isForAllFrontends(
+  { hosts, version }: ClusterJson,
   wanted: Texts,
-  found: Readonly<Record<string, LiveChange>>,
-): Readonly<Record<string, LiveChange>> {
+): (setting: readonly [name: string, value: string]) => boolean {
   const frontends = hosts.filter(({ fe }) => fe !== null);
   const values = frontends.map(host => confValues(wanted(host.address, confPath(host, 'starrocks-fe')) ?? '', {}));
-  const isSame = ([name, value]: readonly [string, string]): boolean =>
-    values.every(of => shownAs('fe', name, of.get(name), release) === value);
-  return Object.fromEntries(
-    Object.entries(found).filter(([key, { settings }]) => {
-      return !key.endsWith('/starrocks-fe') || Object.entries(settings).every(isSame);
-    }),
-  );
+  return ([name, value]) => values.every(of => shownAs('fe', name, of.get(name), version) === value);
 }
 
 /**
  * Returns the settings that differ and that a running node can take over.
  * @param of.changing settings that a killed run may have changed in the process, whatever its conf file says
  */
-function liveSettings(
+export function liveSettings(
   node: Node,
   release: string,
   {
@@ -89,12 +87,18 @@ function liveSettings(
   const names = [...new Set([...differing, ...changing])];
   return Object.fromEntries(
     names.flatMap(name => {
-      const isHidden = [was.get(name), is.get(name)].some(value => holdsSecret(name, value ?? ''));
-      const value = isHidden || !isLive(node, name, release) ? null : shownAs(node, name, is.get(name), release);
+      const value = holdsSecret(name, was.get(name) ?? '') ? null : liveValue(node, name, is.get(name), release);
       return value === null ? [] : [[name, value] as const];
     }),
   );
 }
+
+/**
+ * Returns the value that a running node is to get for a line of its conf file; null if that line needs a restart.
+ * @param written undefined without a line, which means the default
+ */
+export const liveValue = (node: Node, name: string, written: string | undefined, release: string): string | null =>
+  holdsSecret(name, written ?? '') || !isLive(node, name, release) ? null : shownAs(node, name, written, release);
 
 /** SQL and conf files read these in the same way: no quotes, variables or escapes, and no blanks around them. */
 const PLAIN = /^[\w.,:;/@%+=~*()-]+( [\w.,:;/@%+=~*()-]+)*$/;
@@ -110,7 +114,7 @@ function shownAs(node: Node, name: string, written: string | undefined, release:
   const value = written ?? (byDefault == null ? null : asWritten(byDefault));
   if (value === null) return null;
   const kind = confKind(`${node}_conf`, name);
-  const shown = kind === 'truth' ? value.toLowerCase() : value;
+  const shown = kind === 'truth' ? String(truthOf(value)) : value;
   return PLAIN.test(shown) && (kind === undefined || FORMS[kind].test(shown)) ? shown : null;
 }
 

@@ -1,9 +1,11 @@
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { afterHeartbeats } from './after-heartbeats.ts';
+import { valuesOf } from './by-sql/settings.ts';
 import { onHost } from './change-world.ts';
 import type { Gate } from './gates.ts';
 import { type MachineOperation, machineOperationKind } from './machine-operations.ts';
 import { identityOf, type Place } from './place.ts';
+import { withoutEndedProcesses } from './setting-drift.ts';
 import { type GrowingMemory, imagesOf } from './situation.ts';
 import { type BlacklistStatement, type Statement, statementKind } from './sql-operations.ts';
 import { nodeKey, type World } from './world.ts';
@@ -59,8 +61,11 @@ export function afterOperation(operation: Operation, desired: ClusterJson, world
     return world.cluster.known ? statementKind(statement).after(world, statement, desired) : world;
   }
   const { after } = machineOperationKind(operation);
-  const changed = onHost(world, operation.host, machine => after(machine, operation, desired));
   const stopped = stoppedBy(operation);
+  const changed = withoutEndedProcesses(
+    onHost(world, operation.host, machine => after(machine, operation, desired)),
+    key => stopped !== null && key === nodeKey(stopped.host, stopped.service),
+  );
   if (stopped?.service !== 'starrocks-fe') return changed;
   // An FE keeps both in memory only: after a restart, it has the values of its fe.conf, and an empty blacklist.
   const { [stopped.host]: _, ...switches } = changed.switches;
@@ -116,6 +121,9 @@ export function rememberOperation(memory: GrowingMemory, operation: Operation, w
   if (operation.kind === 'restart') memory.started[nodeKey(operation.host, operation.service)] = { start_time: null };
   if (operation.kind === 'planReboot' || operation.kind === 'endReboot') memory.rebooting = rebooting;
   if (operation.kind === 'runCommand') memory.rebooting = [...rebooting, operation.host];
-  if (operation.kind !== 'sql' || operation.statement.kind !== 'createImage') return;
-  memory.images = { ...memory.images, [operation.statement.when]: imagesOf(world) };
+  if (operation.kind !== 'sql') return;
+  const { statement } = operation;
+  if (statement.kind === 'createImage') memory.images = { ...memory.images, [statement.when]: imagesOf(world) };
+  if (statement.kind === 'setSettings' && statement.trial)
+    memory.tried = [...(memory.tried ?? []), ...valuesOf(statement)];
 }

@@ -43,6 +43,8 @@ export interface Memory {
   readonly spared?: readonly string[];
   /** Machines where this run has run the command before the reboot; absent until it has saved which ones it reboots. */
   readonly rebooting?: readonly string[];
+  /** Values of settings that this run has given to one node first. If that node fails, the run ends. */
+  readonly tried?: readonly string[];
 }
 
 /** A memory while its run goes on. */
@@ -51,6 +53,7 @@ export interface GrowingMemory extends Memory {
   images?: NonNullable<Memory['images']>;
   spared?: readonly string[];
   rebooting?: readonly string[];
+  tried?: readonly string[];
 }
 
 /** The memory of a run that begins in this world. */

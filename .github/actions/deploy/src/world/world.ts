@@ -28,6 +28,11 @@ export interface World {
   readonly changed_definitions?: Readonly<Record<string, string>>;
   /** By node key: settings that a running node can take over without a restart. */
   readonly live_changes?: Readonly<Record<string, LiveChange>>;
+  /**
+   * By node key: running values that cluster.yaml does not say. A run reads them once, and forgets those of a process that
+   * ends. Nodes without any are missing.
+   */
+  readonly setting_drift?: Readonly<Record<string, Known<readonly SettingDrift[]>>>;
   /** By node key: nodes that are to get another share of their machine's memory. */
   readonly memory_changes?: Readonly<Record<string, MemoryChange>>;
   /** Tables with one replica, as `database.table`. Observed only if the data of a BE is to move. */
@@ -63,6 +68,19 @@ export interface LiveChange {
   readonly path: string;
   /** Values by name. */
   readonly settings: Readonly<Record<string, string>>;
+}
+
+/** A setting of a running node that has another value than its declared conf file gives it. */
+export interface SettingDrift {
+  readonly name: string;
+  /** As a conf file would have it; `…` for a secret. */
+  readonly running: string;
+  /** The value of its line, or else its default. */
+  readonly expected: string;
+  /** Whether the conf file has a line for it. */
+  readonly declared: boolean;
+  /** The declared value as the running node takes it; absent if only a restart sets it back. */
+  readonly live?: string;
 }
 
 export interface MemoryChange {

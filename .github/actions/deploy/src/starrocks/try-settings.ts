@@ -1,0 +1,92 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { DeployError, orNull } from '../error.ts';
+import type { SetSettings } from '../world/by-sql/settings.ts';
+import { type Node, startTime } from '../world/situation.ts';
+import type { SqlAccess } from './login.ts';
+import type { Patience } from './patience.ts';
+import { type SettingAccess, setLive } from './set-live.ts';
+
+export type NodeHealth = Pick<Node, 'row' | 'answers'>;
+
+export interface Trial {
+  readonly access: SettingAccess;
+  /** They have the values too if these went to an FE by SQL. */
+  readonly otherFes: readonly SqlAccess[];
+  readonly look: () => Promise<NodeHealth>;
+  /** Limits the wait for the heartbeats, and that for a node that has failed. */
+  readonly patience: Patience;
+  readonly progress?: ((text: string) => void) | undefined;
+}
+
+/** The leader sends one every 5 s. */
+const HEARTBEATS = 3;
+
+const ONCE: Patience = { limitMs: 0, pauseMs: 0 };
+
+/**
+ * Gives settings to one node, and returns when the node has stayed well with them for some heartbeats. Otherwise it takes
+ * them back. The conf file still has the old values, so a node that ends starts with those.
+ * @throws DeployError E_SETTING_HARMS, or that of `setLive`
+ */
+export async function trySettings(statement: SetSettings, trial: Trial): Promise<void> {
+  const first = await trial.look();
+  const { before, bySql } = await setLive(trial.access, statement);
+  const harm = await watch(first, trial);
+  if (harm === null) return;
+  trial.progress?.(`it ${harm}, and gets the old values back`);
+  const back = { ...statement, settings: before };
+  if (bySql) await Promise.all(trial.otherFes.map(access => orNull(setLive(access, back, ONCE))));
+  throw harms(statement, harm, await takeBack(back, trial));
+}
+
+/** Looks at the node until the limit is over. A run that was cancelled need not wait for that. */
+async function* looks({ look, patience }: Trial): AsyncGenerator<NodeHealth> {
+  const end = performance.now() + patience.limitMs;
+  do {
+    yield await look();
+    await sleep(patience.pauseMs, undefined, { ref: false });
+  } while (performance.now() < end);
+}
+
+/** Returns what happened to the node, as a predicate; null if it has stayed well. */
+async function watch(first: NodeHealth, trial: Trial): Promise<string | null> {
+  const heard = new Set<string | null>();
+  let started = first.row && startTime(first.row);
+  for await (const { row, answers } of looks(trial)) {
+    if (answers === false) return 'stopped answering';
+    if (row === null) continue;
+    if (!row.alive) return 'missed its heartbeats';
+    started ??= startTime(row);
+    if (startTime(row) !== started) return 'ended and started again';
+    if (answers !== true) continue;
+    // The first heartbeat that a row shows may be older than the values.
+    if (heard.add(row.last_heartbeat).size > HEARTBEATS) return null;
+    trial.progress?.(`well for ${heard.size - 1} of ${HEARTBEATS} heartbeats`);
+  }
+  return `was not seen well for ${HEARTBEATS} heartbeats within ${trial.patience.limitMs / 1000} s`;
+}
+
+/** Returns whether the node works with its old values again. */
+async function takeBack(back: SetSettings, trial: Trial): Promise<boolean> {
+  const heard = new Set<string | null>();
+  let hasOldValues = false;
+  for await (const { row, answers } of looks(trial)) {
+    if (answers !== true) continue;
+    hasOldValues ||= (await orNull(setLive(trial.access, back, ONCE))) !== null;
+    // A row stays alive for some time after its node has ended, so only a new heartbeat counts.
+    if (hasOldValues && row?.alive === true && heard.add(row.last_heartbeat).size > 1) return true;
+  }
+  return false;
+}
+
+function harms({ service, node, settings }: SetSettings, harm: string, isBack: boolean): DeployError {
+  const values = Object.entries(settings).map(([name, value]) => `${name} = ${value}`);
+  const now = isBack ? 'It works with its old settings again' : 'It has not recovered yet';
+  const restart = isBack ? '' : ' Then restart the node if it still fails: its conf file has the old settings.';
+  return new DeployError({
+    code: 'E_SETTING_HARMS',
+    host: node.host,
+    message: `${service} on ${node.host} ${harm} after it got ${values.join(', ')}. ${now}, and no conf file was changed.`,
+    hint: `Take that change out of cluster.yaml, or deploy again if the node's log shows another cause.${restart}`,
+  });
+}

@@ -1,0 +1,36 @@
+import { groupBy } from '../group-by.ts';
+import { sharedDrift, whereText } from '../world/setting-drift.ts';
+import type { Node, View } from '../world/situation.ts';
+import type { Deviation } from './deviation.ts';
+
+const keyOf = (nodes: readonly Node[]): string | null => (nodes.length === 1 ? (nodes[0]?.key ?? null) : null);
+
+/** Names running values for which cluster.yaml has no line. No deploy changes them: somebody may depend on them. */
+export const setByHand = (v: View): Deviation[] =>
+  sharedDrift(v, ({ declared }) => !declared).map(({ name, running, expected, nodes, where, toKeep }) => ({
+    kind: 'set-by-hand',
+    severity: 'warning',
+    node: keyOf(nodes),
+    expected: `${name} at its default${expected === '' ? '' : ` of ${expected}`}`,
+    found: `${running || 'an empty value'}${nodes.length === 1 ? '' : ` on ${where}`}`,
+    hint: `The next restart takes it back. ${toKeep}`,
+  }));
+
+/** Names the nodes whose running values nobody has compared. */
+export function unreadSettings({ frontends, backends, world }: View): Deviation[] {
+  const unread = [...frontends, ...backends].flatMap(node => {
+    const drift = world.setting_drift?.[node.key];
+    return drift?.known === false ? [{ node, reason: drift.reason }] : [];
+  });
+  return [...groupBy(unread, ({ node, reason }) => `${node.service.kind} ${reason}`).values()].map(group => {
+    const nodes = group.map(({ node }) => node);
+    return {
+      kind: 'settings-unread',
+      severity: 'warning',
+      node: keyOf(nodes),
+      expected: `the running settings of ${whereText(nodes)}`,
+      found: `none, because ${group[0].reason}`,
+      hint: 'Look again later: this run has compared only their conf files.',
+    };
+  });
+}
