@@ -173,6 +173,8 @@ export interface ClusterJson extends Pick<ClusterValues, 'default_replication_nu
   readonly password_env: string | null;
   /** The run stops before it restarts a node while jobs of StarRocks still run. Absent if it may go on. */
   readonly interrupt_jobs?: false;
+  /** Global variables of SQL, by name; absent if cluster.yaml has none. */
+  readonly variables?: Readonly<Record<string, string>>;
   /** The runner sends the machines their images. Absent if they pull them themselves. */
   readonly images_over_ssh?: true;
   /** Absent if machines pull as whom they are logged in. */

@@ -71,6 +71,7 @@ export const codes = {
   W_PORT_OF_CLIENTS: 'Port that an outgoing connection may have',
   W_PORTS: 'Ports without effect',
   W_CONF_KEY: 'Conf key without effect',
+  W_VARIABLE: 'Unknown variable of SQL',
   W_CONF_PATH: 'File that the container may not have',
   W_JAVA_OPTION: 'JVM option that Java does not know',
   W_CONF_SECRET: 'Secret in the file',

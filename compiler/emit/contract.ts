@@ -15,6 +15,7 @@ export function clusterJson(cluster: Cluster, hosts: readonly CompiledHost[]): C
     password_env: cluster.password_env,
     allow_outage: cluster.allow_outage,
     ...(!cluster.interrupt_jobs && { interrupt_jobs: false as const }),
+    ...(Object.keys(cluster.variables).length > 0 && { variables: cluster.variables }),
     ...(cluster.images.over_ssh && { images_over_ssh: true as const }),
     ...(cluster.registry_login !== null && { registry_login: cluster.registry_login }),
     timeouts: cluster.timeouts,

@@ -16,6 +16,7 @@ const ASIDE = {
     'monitoring',
     'clients',
     'backup',
+    'variables',
   ],
   host: ['ssh', 'maintenance', 'labels', 'disks_lost', 'root_disk'],
 } as const;

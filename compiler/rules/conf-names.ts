@@ -2,13 +2,15 @@ import type { Finding } from '../diagnostics/finding.ts';
 import { nearest } from '../diagnostics/nearest.ts';
 import { uniqueBy } from '../diagnostics/unique.ts';
 import { type ConfFile, confNames, sessionVariables } from '../releases/conf-names.ts';
-import type { Lines } from '../schema/settings.ts';
+import { NOT_GLOBAL, variableNames } from '../releases/variables.ts';
+import type { Line, Lines } from '../schema/settings.ts';
 import { isCompiled, refuseKey } from './conf.ts';
 import type { Draft } from './draft.ts';
 import { isStorageKey } from './storage-conf.ts';
 
 /** Warns of lines that belong elsewhere or are misspelt: StarRocks ignores every key that it does not know. */
-export const checkConfNames = ({ hosts }: Draft): Finding[] => [
+export const checkConfNames = ({ hosts, variables }: Draft): Finding[] => [
+  ...variables.flatMap(checkVariable),
   ...checkLines(once(hosts.flatMap(({ fe_conf }) => fe_conf)), 'fe_conf'),
   ...checkLines(once(hosts.flatMap(({ be_conf }) => be_conf)), 'be_conf'),
 ];
@@ -26,12 +28,28 @@ const checkLines = (lines: Lines, file: ConfFile): Finding[] =>
 
 /** Returns what to do with a line, or undefined for a name that a newer release may have. */
 function placeOf(name: string, file: ConfFile): string | undefined {
-  if (sessionVariables.has(name))
-    return `It is a variable of SQL: delete the line, and run \`SET GLOBAL ${name} = …\`.`;
+  if (sessionVariables.has(name)) return 'It is a variable of SQL: write it under `variables`, at the top of the file.';
   if (file === 'be_conf' && isStorageKey(name))
     return 'Object storage is described once, under `shared_data`: move it there.';
   const other = file === 'fe_conf' ? 'be_conf' : 'fe_conf';
   if (confNames[other].has(name)) return `Write it under \`${other}\`.`;
-  const near = nearest(name, [...confNames[file]], name.length < 15 ? 1 : 2);
+  const near = nearestName(name, confNames[file]);
   return near === undefined ? undefined : `Did you mean \`${near}\`? ${refuseKey(near, file)?.hint ?? ''}`.trim();
+}
+
+const nearestName = (name: string, names: ReadonlySet<string>): string | undefined =>
+  nearest(name, [...names], name.length < 15 ? 1 : 2);
+
+/** A name that a newer release may have is left to the deploy, which asks StarRocks. */
+function checkVariable({ name, key: at }: Line): Finding[] {
+  if (NOT_GLOBAL.has(name))
+    return [{ code: 'E_VALUE', at, message: `\`SET GLOBAL\` cannot change \`${name}\`.`, hint: 'Delete the line.' }];
+  if (variableNames.has(name)) return [];
+  const message = `StarRocks has no variable \`${name}\`.`;
+  const file = (['fe_conf', 'be_conf'] as const).find(one => confNames[one].has(name));
+  const near = file === undefined ? nearestName(name, variableNames) : undefined;
+  const hint = file === undefined ? near && `Did you mean \`${near}\`?` : `Write it under \`defaults.${file}\`.`;
+  if (!/^[a-z][a-z0-9_]*$/.test(name))
+    return [{ code: 'E_VALUE', at, message, hint: hint ?? 'A name has lower-case letters, digits and `_`.' }];
+  return hint === undefined ? [] : [{ code: 'W_VARIABLE', at, message, hint }];
 }

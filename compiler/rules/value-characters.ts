@@ -7,6 +7,9 @@ import type { Draft } from './draft.ts';
 
 const dangerous = /[\p{Cc}$`"'\\]/u;
 
+/** Whether every key takes the characters of this text. */
+export const isPlainText = (text: string): boolean => !dangerous.test(text);
+
 /** StarRocks itself fills in its folder, and its own conf files write it so. */
 const inConf = /[\p{Cc}`"'\\]|\$(?!\{STARROCKS_HOME\})/u;
 

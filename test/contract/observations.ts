@@ -3,6 +3,7 @@ import type { LabCluster } from '../e2e/lab-cluster.ts';
 import { CLIENT_DATABASE } from '../e2e/writing-client.ts';
 import { must } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';
+import { DEPLOYER } from './questions.ts';
 
 interface Hosts {
   readonly leader: LabHost;
@@ -17,6 +18,7 @@ const FE_PORT = 8030;
 /** The part of the contract that is not SQL: HTTP paths, signals and lines of logs. */
 export async function* observations(cluster: LabCluster, hosts: Hosts): AsyncGenerator<Seen> {
   yield* httpPaths(hosts);
+  yield* settingOfOneFe(cluster, hosts);
   yield* backendStops(cluster, hosts);
   yield* backendFails(hosts.other);
   yield* frontendStops(hosts.follower);
@@ -38,6 +40,19 @@ async function* httpPaths({ leader, follower }: Hosts): AsyncGenerator<Seen> {
   ] as const) {
     const { status, body } = await get(host, port, path);
     yield [`GET ${path} of ${name}`, [status, ...(body.match(wanted) ?? []).sort()].join('\n')];
+  }
+}
+
+async function* settingOfOneFe(cluster: LabCluster, { leader, follower }: Hosts): AsyncGenerator<Seen> {
+  const path = '/api/_set_config?qe_slow_log_ms=4000&max_query_retry_time=many';
+  for (const { user, password } of [DEPLOYER, { user: 'root', password: '' }]) {
+    const headers = { authorization: `Basic ${btoa(`${user}:${password}`)}` };
+    await (await fetch(`http://${leader.address}:${FE_PORT}${path}`, { headers })).text();
+    const values = [leader, follower].map(async host => {
+      const [row] = await cluster.sql(host, "ADMIN SHOW FRONTEND CONFIG LIKE 'qe_slow_log_ms'");
+      return row?.['Value'];
+    });
+    yield [`GET ${path} of the leader by ${user}: its value, and a follower's`, (await Promise.all(values)).join(' ')];
   }
 }
 

@@ -1,5 +1,7 @@
+import { GLOBAL_VALUES, SESSION_VALUES, SHOW_HIDDEN, setGlobalStatement } from '#deploy/starrocks/global-variables.ts';
 import { partitionsStatement, replicasStatement } from '#deploy/starrocks/replicas.ts';
 import { userStatements } from '#deploy/starrocks/rights.ts';
+import { runningBeStatement } from '#deploy/starrocks/running-settings.ts';
 import { beSettingsStatement, SEES_EVERYTHING, thinTablesStatement } from '#deploy/starrocks/survey-statements.ts';
 import { badReplicasStatement } from '#deploy/starrocks/unhealthy-tablets.ts';
 import { CLIENT_DATABASE } from '../e2e/writing-client.ts';
@@ -146,6 +148,28 @@ const SETTINGS: readonly Question[] = [
     values: 'NAME VALUE DEFAULT',
     where: ['NAME', /^(local_library_dir|s3_compatible_fs_list|plugin_path|datacache_skip_read_factor|min_file_.*)$/],
   },
+  {
+    sql: runningBeStatement(['sys_log_level', 'be_port', 'no_such']),
+    values: 'NAME VALUE DEFAULT',
+    forms: 'BE_ID',
+    where: ['NAME', /^(sys_log_level|be_port|tablet_max_versions|streaming_load_max_mb|write_buffer_size)$/],
+  },
+];
+
+const someVariables = {
+  where: ['Variable_name', /^(query_timeout|enable_profile|enable_adaptive_sink_dop|sql_mode)$/],
+} as const;
+const setGlobals = (...values: readonly (readonly [string, string | null])[]): Question[] => [
+  ...each(...values.map(([name, value]) => setGlobalStatement(name, value))),
+  { sql: GLOBAL_VALUES, values: 'Variable_name Value', ...someVariables },
+  { sql: SESSION_VALUES, values: 'Variable_name Value Default_value Is_changed', ...someVariables },
+];
+
+const VARIABLES: readonly Question[] = [
+  { sql: SHOW_HIDDEN },
+  ...setGlobals(['query_timeout', '600'], ['enable_profile', 'on'], ['sql_mode', 'pipes_as_concat,only_full_group_by']),
+  ...setGlobals(['query_timeout', 'soon'], ['query_timeout', '0'], ['enable_profile', 'maybe'], ['time_zone', 'utc']),
+  ...setGlobals(['query_timeout', null], ['enable_profile', null], ['sql_mode', null]),
 ];
 
 const USERS: readonly Question[] = [
@@ -208,6 +232,7 @@ export const QUESTIONS: readonly Question[] = [
   ...TABLETS,
   ...BLACKLIST,
   ...SETTINGS,
+  ...VARIABLES,
   ...USERS,
   ...MEMBERSHIP,
 ];

@@ -8,8 +8,10 @@ import { Project } from './project.ts';
 let sandbox: Sandbox;
 let project: Project;
 
+const env = { STANDIN_SPEED: '12', STANDIN_TABLETS: '60', STANDIN_FATAL_SETTING: 'compact_threads=32' };
+
 beforeAll(async () => {
-  sandbox = await Sandbox.start({ hosts: 3, first: 71, env: { STANDIN_SPEED: '12', STANDIN_TABLETS: '60' } });
+  sandbox = await Sandbox.start({ hosts: 3, first: 71, env });
   project = new Project(sandbox.privateKey);
   declare('');
   expect((await project.run('deploy')).problems).toEqual([]);
@@ -86,5 +88,21 @@ describe('a setting that StarRocks takes while it runs', { timeout: 300_000 }, (
     expect(await valuesOf('qe_slow_log_ms')).toEqual(['5000', '5000', '5000']);
     expect(containers()).toEqual(before);
     for (const { deployDir } of sandbox.hosts) expect(readFileSync(join(deployDir, 'state/live'), 'utf8')).toBe('');
+  });
+
+  it('that ends a BE reaches only one, which comes back with its old value', async () => {
+    const before = containers();
+    declare(', be_conf: { compact_threads: 32 }');
+    const { problems, outcome, backends } = await project.run('deploy');
+    expect([outcome, problems]).toMatchObject([
+      'failed',
+      [{ code: 'E_SETTING_HARMS', message: expect.stringMatching(/compact_threads = 32\. It works with its old/) }],
+    ]);
+    expect(containers().filter(one => !before.includes(one))).toHaveLength(1);
+    expect(backends.map(row => row['Alive'])).toEqual(['true', 'true', 'true']);
+    for (const { deployDir } of sandbox.hosts)
+      expect(readFileSync(join(deployDir, 'conf/be/be.conf'), 'utf8')).not.toContain('compact_threads');
+    declare('');
+    expect((await project.run('drift')).outcome).toBe('converged');
   });
 });

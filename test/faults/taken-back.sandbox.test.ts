@@ -36,7 +36,7 @@ it('settings of a killed run go when cluster.yaml takes them back, and no node r
   );
   stage.cutter.arm(() => null);
   const { headline, problems } = await stage.project.run('deploy');
-  expect([problems, headline]).toEqual([[], expect.stringMatching(/^sets qe_slow_log_ms = 3000 again live on 3 FEs/)]);
+  expect([problems, headline]).toEqual([[], expect.stringMatching(/^sets qe_slow_log_ms 4000 → 3000 live on /)]);
   expect(await differences(stage.sandbox, declared)).toEqual([]);
   expect(await starts()).toEqual(nodes);
 });

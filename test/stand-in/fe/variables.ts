@@ -1,7 +1,7 @@
 import { asks, type CatalogRule, changes, NAME, plain, TEXT, table } from './catalog-rule.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { onSystem } from './privileges.ts';
-import { analyzing } from './sql-error.ts';
+import { analyzing, SqlError } from './sql-error.ts';
 
 /** Some of the 385 global variables, with their values in a new cluster. They change nothing that the stand-in does. */
 const NEW: Readonly<Record<string, string>> = {
@@ -13,6 +13,33 @@ const NEW: Readonly<Record<string, string>> = {
 const DEFAULTS: Readonly<Record<string, string>> = { enable_adaptive_sink_dop: 'false', sql_mode: '32' };
 
 const valuesOf = ({ variables }: ClusterState): [string, string][] => Object.entries({ ...NEW, ...variables });
+
+function defaultOf(name: string): string {
+  const inNew = NEW[name];
+  if (inNew === undefined) throw analyzing(`Unknown system variable '${name}'`);
+  return name === 'sql_mode' ? inNew : (DEFAULTS[name] ?? inNew);
+}
+
+/** Returns a value as StarRocks shows it afterwards (SetStmtAnalyzer.java, VariableMgr.java). Throws SqlError. */
+function asStored(name: string, value: string): string {
+  if (/^(true|false)$/.test(defaultOf(name))) {
+    if (/^(on|true|1|off|false|0)$/i.test(value)) return String(/^(on|true|1)$/i.test(value));
+    throw new SqlError(`Incorrect argument type to variable '${name}'`, 1232, '42000');
+  }
+  if (name === 'sql_mode') return value.toUpperCase().split(',').sort().join();
+  if (name === 'time_zone') return zone(value);
+  if (!/^-?\d+$/.test(value)) throw analyzing(`${name} is not a number`);
+  if (Number(value) < 1) throw analyzing(`${name} must be equal or greater than 1`);
+  return value;
+}
+
+function zone(value: string): string {
+  const [, sign, hours, minutes] = /^([+-]?)(\d{1,2}):(\d\d)$/.exec(value) ?? [];
+  if (hours !== undefined) return `${sign || '+'}${hours.padStart(2, '0')}:${minutes}`;
+  if (['UTC', 'Etc/UTC', 'CST', ...Intl.supportedValuesOf('timeZone')].includes(value)) return value;
+  const { message } = analyzing(`Unknown or incorrect time zone: '${value}'`);
+  throw new SqlError(message, 1298, 'HY000');
+}
 
 export const VARIABLE_RULES: readonly CatalogRule[] = [
   ['SHOW GLOBAL VARIABLES', () => asks(onSystem(), state => table('Variable_name Value', valuesOf(state)))],
@@ -33,8 +60,8 @@ export const VARIABLE_RULES: readonly CatalogRule[] = [
     `SET GLOBAL (${NAME}) ?= ?(${TEXT}|\\w+)`,
     ([name, value]) =>
       changes(onSystem('OPERATE'), state => {
-        if (!(plain(name) in NEW)) throw analyzing(`Unknown system variable '${plain(name)}'`);
-        return { ...state, variables: { ...state.variables, [plain(name)]: plain(value) } };
+        const stored = /^default$/i.test(value ?? '') ? defaultOf(plain(name)) : asStored(plain(name), plain(value));
+        return { ...state, variables: { ...state.variables, [plain(name)]: stored } };
       }),
   ],
 ];

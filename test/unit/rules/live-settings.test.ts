@@ -4,6 +4,7 @@ import { makePlan } from '#deploy/plan/plan.ts';
 import { explore } from '#deploy/prove/explore.ts';
 import { violations } from '#deploy/prove/invariants.ts';
 import { settingsToChange } from '#deploy/repository/settings-to-change.ts';
+import { ledBy } from '#deploy/world/change-world.ts';
 import { convergeAll, type Request } from '#deploy/world/situation.ts';
 import type { Step } from '#deploy/world/step.ts';
 import type { World } from '#deploy/world/world.ts';
@@ -27,6 +28,33 @@ describe('settings that StarRocks takes live', () => {
   it('restart no node, and nothing is left to do then', () => {
     expect(told(steps())).toEqual(hosts.map(host => `set ${host}: qe_slow_log_ms 5001 → 3000`));
     expect(makePlan(cluster, makePlan(cluster, meets(after), convergeAll).end, convergeAll).waves).toEqual([]);
+  });
+
+  it('go to one node first: the leader, on which every setting acts', () => {
+    const waves = makePlan(cluster, ledBy(meets(after), '192.168.1.11'), convergeAll).waves.filter(
+      ({ steps: [one] }) => one?.action === 'set',
+    );
+    const isTrial = ({ operations }: Step) =>
+      operations.some(one => one.kind === 'sql' && one.statement.kind === 'setSettings' && one.statement.trial);
+    expect(waves.map(wave => wave.steps.map(step => [step.host, isTrial(step)]))).toEqual([
+      [['192.168.1.11', true]],
+      [first, '192.168.1.12'].map(host => [host, false]),
+    ]);
+  });
+
+  it('are told apart from the line that needs the restart', () => {
+    const both = slow(3000, ', qe_max_connection: 2000');
+    expect(plannedSteps(both.desired.cluster, meets(both), convergeAll).at(-1)?.reason).toBe(
+      'qe_max_connection = 2000 needs the restart, and qe_slow_log_ms 5001 → 3000 comes with it',
+    );
+  });
+
+  it.each([
+    ['enable_safe_mode: true', 'restart'],
+    ['default_mv_refresh_immediate: no', 'set'],
+  ])('%s takes a %s', (line, action) => {
+    const to = slow(5001, `, ${line}`);
+    expect(plannedSteps(to.desired.cluster, meets(to), convergeAll).at(-1)?.action).toBe(action);
   });
 
   it('come with the restart that a node needs anyway', () => {

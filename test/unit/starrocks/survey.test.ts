@@ -162,7 +162,12 @@ test('every statement only reads', async () => {
   const all = [...fe.statements, ...other.statements];
   expect(all.length).toBeGreaterThan(10);
   expect(
-    all.filter(sql => !/^(SHOW|ADMIN SHOW|SELECT) |^SET (time_zone|query_timeout|forward_to_leader) = /.test(sql)),
+    all.filter(
+      sql =>
+        !/^(SHOW|ADMIN SHOW|SELECT) |^SET (time_zone|query_timeout|forward_to_leader|enable_show_all_variables) = /.test(
+          sql,
+        ),
+    ),
   ).toEqual([]);
 });
 

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { saidOf } from './diagnose.ts';
+import { diagnose, saidOf, withLine } from './diagnose.ts';
 
 describe('a conf line that StarRocks would ignore', () => {
   it.each([
     [
       'be_conf: { enable_spill: true }',
-      'be.conf has no such key. | It is a variable of SQL: delete the line, and run `SET GLOBAL enable_spill = …`.',
+      'be.conf has no such key. | It is a variable of SQL: write it under `variables`, at the top of the file.',
     ],
     ['fe_conf: { exec_mem_limit: 4294967296 }', '| It is a variable of SQL'],
     ['fe_conf: { storage_page_cache_limit: 20% }', 'fe.conf has no such key. | Write it under `be_conf`.'],
@@ -47,5 +47,25 @@ describe('a conf line with a number', () => {
     'fe_conf: { tablet_sched_balance_load_disk_safe_threshold: 0.5, consistency_check_start_time: "04" }',
   ])('is fine with a number, and others with a text: %s', conf => {
     expect(saidOf(conf).filter(line => line.includes(' E_'))).toEqual([]);
+  });
+});
+
+describe('a line of `variables`', () => {
+  const said = (line: string) => diagnose(withLine(`variables: { ${line} }`));
+
+  it.each([
+    ['query_timeuot: 600', 'W_VARIABLE StarRocks has no variable `query_timeuot`. | Did you mean `query_timeout`?'],
+    ['QUERY_TIMEOUT: 600', 'E_VALUE StarRocks has no variable `QUERY_TIMEOUT`. | Did you mean `query_timeout`?'],
+    [
+      'qe_max_connection: 2048',
+      'W_VARIABLE StarRocks has no variable `qe_max_connection`. | Write it under `defaults.fe_conf`.',
+    ],
+    ['run_mode: shared_data', 'E_VALUE `SET GLOBAL` cannot change `run_mode`. | Delete the line.'],
+  ])('with a wrong name gets the way out: %s', (line, message) => {
+    expect(said(line)).toEqual([`8:14 ${message}`]);
+  });
+
+  it('may have a name of a newer release', () => {
+    expect(said('enable_query_queue_select: true, enable_something_of_next_year: true')).toEqual([]);
   });
 });

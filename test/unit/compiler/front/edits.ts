@@ -225,7 +225,7 @@ export function changeOf({ before, after }: Edited): Change {
   const addresses = [...new Set([...oldContents.keys(), ...contentsNow.keys()])];
   const hosts = addresses.filter(address => oldContents.get(address) !== contentsNow.get(address));
   const bySql = (of: ClusterJson) =>
-    JSON.stringify([of.user, of.password_env, of.shared_data, of.hosts.map(({ location }) => location)]);
+    JSON.stringify([of.user, of.password_env, of.shared_data, of.variables, of.hosts.map(({ location }) => location)]);
   const services = named(anew);
   const change = (name: Change['class']): Change => ({ class: name, services, hosts });
   if (old.size !== there.length || now.size !== there.length) return change('membership');

@@ -58,6 +58,7 @@ describe('a file of three addresses', () => {
       password_env: null,
       allow_outage: false,
       interrupt_jobs: true,
+      variables: {},
       timeouts: {
         ssh: 20,
         query: 20,

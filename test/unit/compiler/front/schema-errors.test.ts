@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { diagnose, three, withHost, withHosts, withLine, withVersion } from './diagnose.ts';
 
 const unknown = (key: string): string =>
-  `8:1 E_UNKNOWN_KEY The file has no key \`${key}\`. | Allowed: \`cluster\`, \`starrocks\`, \`master_host\`, \`hosts\`, \`defaults\`, \`images\`, \`default_replication_num\`, \`shared_data\`, \`backup\`, \`monitoring\`, \`clients\`, \`kafka_host\`, \`allow_outage\`, \`interrupt_jobs\`, \`timeouts\`.`;
+  `8:1 E_UNKNOWN_KEY The file has no key \`${key}\`. | Allowed: \`cluster\`, \`starrocks\`, \`master_host\`, \`hosts\`, \`defaults\`, \`images\`, \`default_replication_num\`, \`shared_data\`, \`backup\`, \`monitoring\`, \`clients\`, \`kafka_host\`, \`allow_outage\`, \`interrupt_jobs\`, \`variables\`, \`timeouts\`.`;
 
 /** What the file has, the file, and all that is said about it: `line:column CODE message | hint @ other place`. */
 const cases: readonly [string, string, ...string[]][] = [

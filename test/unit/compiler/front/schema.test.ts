@@ -73,6 +73,7 @@ describe('the schema', () => {
       'kafka_host',
       'allow_outage',
       'interrupt_jobs',
+      'variables',
       'timeouts',
     ]);
     expect(keysIn('hosts[]')).toEqual(['address', 'maintenance', 'disks_lost', ...keysIn('defaults')]);

@@ -4,6 +4,7 @@ import { type FoundCluster, type Written, writeClusterYaml } from '#compiler/imp
 import { type FePortName, fePortNames } from '#compiler/ports/names.ts';
 import { releaseOf } from '#compiler/releases/order.ts';
 import { isAddress, kindOf } from '#compiler/rules/addresses.ts';
+import { isPlainText } from '#compiler/rules/value-characters.ts';
 import type { Defaults } from '#compiler/schema/written.ts';
 import { DeployError } from '../error.ts';
 import type { MachineSeen, MachinesSeen } from '../machine/machine-seen.ts';
@@ -40,7 +41,11 @@ export function clusterYaml(cluster: ClusterSeen, machines: MachinesSeen, ssh: S
   noteUnseen(cluster, machines, note);
   const storage = sharedData(cluster, note);
   const access = ssh === null ? {} : sshDefaults(ssh);
-  const more = { shared_data: storage ?? undefined, ...imagesOf(machines, release, note) };
+  const more = {
+    shared_data: storage ?? undefined,
+    ...imagesOf(machines, release, note),
+    ...variablesOf(cluster, note),
+  };
   const imported = writeClusterYaml({
     title: `Imported from the cluster at ${cluster.asked}.`,
     version: release,
@@ -172,6 +177,22 @@ function imagesOf(machines: MachinesSeen, release: string, note: Note): { images
     return [[kind, image] as const];
   });
   return found.length === 0 ? {} : { images: Object.fromEntries(found) };
+}
+
+function variablesOf(
+  { variables }: ClusterSeen,
+  note: Note,
+): { variables?: Record<string, string | number | boolean> } {
+  if (variables?.known === false)
+    note(`the global variables are not known (${variables.reason}), and stay as they are`);
+  const lines = Object.entries(variables?.known === true ? variables.value : {}).flatMap(([name, value]) => {
+    if (!isPlainText(value)) {
+      note(`the global variable ${name} has characters that cluster.yaml does not take, and stays as it is`);
+      return [];
+    }
+    return [[name, /^(true|false|0|-?[1-9]\d{0,14})$/.test(value) ? JSON.parse(value) : value]];
+  });
+  return lines.length === 0 ? {} : { variables: Object.fromEntries(lines) };
 }
 
 function noteUnseen({ fe_settings, be_settings }: ClusterSeen, machines: MachinesSeen, note: Note): void {

@@ -137,6 +137,8 @@ const CONVERGE: readonly Rule[] = [
   refreshFiles,
   rememberPeers,
   leaveDrift,
+  // A variable may be new in the release that has just been rolled out.
+  withinRelease(applyBySql('variables')),
   removeBackends,
   drainBackends,
   // The cluster needs none of these.

@@ -1,3 +1,4 @@
+import type { Operation } from '../world/operation.ts';
 import type { Action, Step } from '../world/step.ts';
 import type { Wave } from './plan.ts';
 
@@ -51,6 +52,7 @@ const SECONDS: Readonly<Record<Action, number>> = {
   password: 1,
   user: 1,
   volume: 2,
+  variables: 1,
   aside: 1,
   refresh: 1,
   remember: 0,
@@ -62,6 +64,11 @@ const SECONDS: Readonly<Record<Action, number>> = {
 /** An FE that ends gracefully takes so long at least, so that load balancers notice (min_graceful_exit_time_second). */
 const GRACEFUL_EXIT = 15;
 
+/** The node that gets settings first is watched for three heartbeats. */
+const TRIAL = 15;
+
+const isTrial = (one: Operation): boolean => one.kind === 'sql' && 'trial' in one.statement;
+
 /** Bytes that a busy machine copies in a second from one disk to another. */
 const COPIED = 100 * 2 ** 20;
 
@@ -69,6 +76,7 @@ const COPIED = 100 * 2 ** 20;
 export const expectedSeconds = ({ action, operations }: Pick<Step, 'action' | 'operations'>): number =>
   SECONDS[action] +
   (operations.some(operation => 'graceful' in operation) ? GRACEFUL_EXIT : 0) +
+  (operations.some(isTrial) ? TRIAL : 0) +
   operations.reduce((sum, one) => sum + (one.kind === 'copyData' ? Math.round((one.bytes ?? 0) / COPIED) : 0), 0);
 
 /** When each step is expected to run. The steps of a wave start together, after the previous wave. */

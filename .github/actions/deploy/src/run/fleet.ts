@@ -68,8 +68,12 @@ export class Machines implements Fleet {
     return this.connections.unreached;
   }
 
-  /** Connects to all machines. @returns the first observation of them and of the cluster */
-  async connect(): Promise<World> {
+  /**
+   * Connects to all machines.
+   * @param history what git says about earlier deploys, where that decides what is read
+   * @returns the first observation of them and of the cluster
+   */
+  async connect(history: Pick<World, 'old_variables'> = {}): Promise<World> {
     const hosts = await this.observeMachines();
     // `observe` sends no question to nodes of machines without containers, so test here whether these forward ports.
     const bare = [...this.#hosts.values()].filter(({ address }) => {
@@ -77,7 +81,7 @@ export class Machines implements Fleet {
       return answer?.known === true && answer.value.containers.length === 0;
     });
     const [world] = await Promise.all([
-      this.observe(firstWorld(hosts, null), { machines: [], answers: 'all' }),
+      this.observe({ ...firstWorld(hosts, null), ...history }, { machines: [], answers: 'all' }),
       ...bare.map(host => this.connections.forwards(host)),
     ]);
     return { ...world, hosts: this.connections.withoutDeaf(world.hosts) };

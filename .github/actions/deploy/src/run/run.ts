@@ -2,6 +2,7 @@ import { machinesOfOthers } from '../conditions/access.ts';
 import type { Problem } from '../error.ts';
 import type { Plan } from '../plan/plan.ts';
 import type { RunReport } from '../report/run-report.ts';
+import { oldVariables } from '../repository/old-variables.ts';
 import { redactData } from '../safe-text/redact.ts';
 import { VERBS } from '../verbs.ts';
 import { withLeftForLater } from '../verify/left-for-later.ts';
@@ -58,7 +59,7 @@ async function carryOut(run: Run): Promise<void> {
   const { options, machines, state } = run;
   const { mode, desired, request, onProgress } = options;
   onProgress({ host: null, service: null, doing: 'observing' });
-  const seen = await machines.connect();
+  const seen = await machines.connect(await oldVariables(options.generated, desired.cluster));
   learn(state, { problems: unreachedProblems(machines.unreached, request.hosts) });
   const { world: observed, notes } = await withLeaving(options, machines, seen);
   learn(state, { before: observed, world: observed, notes });

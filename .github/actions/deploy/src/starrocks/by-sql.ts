@@ -1,7 +1,9 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { DeclaringStatement } from '../world/by-sql/table.ts';
+import { variableIs } from '../world/by-sql/variables.ts';
 import { type ClusterRows, isAt } from '../world/world.ts';
 import type { Sql } from './client.ts';
+import { readGlobals, setGlobals } from './global-variables.ts';
 import { type Login, type SqlAccess, setPassword } from './login.ts';
 import { createUser } from './rights.ts';
 import { backendRows } from './rows.ts';
@@ -12,12 +14,16 @@ import { readVolume, writeVolume } from './storage-volume.ts';
 /** Statements whose effect the cluster keeps in its metadata. `setLive` carries out the other one. */
 type Stored = Exclude<DeclaringStatement, { readonly kind: 'setSettings' }>;
 
-type Wanted = Pick<SqlAccess, 'volume'>;
+/** What a look at the cluster reads besides the rows of the nodes. */
+export interface ToRead extends Pick<SqlAccess, 'volume'> {
+  /** Names of global variables. */
+  readonly variables?: readonly string[];
+}
 
 /** How StarRocks shows and takes one entry of world/by-sql/table.ts. */
 interface SqlSide<S> {
   /** Returns its part of the rows; absent if the login or the rows of the nodes show it. */
-  read?(session: Login, wanted: Wanted): Promise<Partial<ClusterRows>>;
+  read?(session: Login, wanted: ToRead): Promise<Partial<ClusterRows>>;
   /** Whether StarRocks shows the effect of the statement. @throws DeployError E_SQL_CONFLICT if it contradicts it */
   isDone(session: Login, access: SqlAccess, statement: S): boolean | Promise<boolean>;
   send(sql: Sql, access: SqlAccess, statement: S): Promise<unknown>;
@@ -52,6 +58,17 @@ const SIDES: { readonly [S in Stored as S['kind']]: SqlSide<S> } = {
     },
     send: (sql, _, statement) => sql.query(statementText(statement)),
   },
+  setVariables: {
+    async read({ sql }, { variables: names = [] }) {
+      if (names.length === 0) return {};
+      return { variables: Object.fromEntries([...(await readGlobals(sql))].filter(([name]) => names.includes(name))) };
+    },
+    async isDone({ sql }, _, { values }) {
+      const found = await readGlobals(sql);
+      return Object.entries(values).every(([name, value]) => variableIs(name, found.get(name), value));
+    },
+    send: (sql, _, statement) => setGlobals(sql, statement),
+  },
 };
 
 export const isStored = (statement: { readonly kind: string }): statement is Stored => statement.kind in SIDES;
@@ -59,7 +76,7 @@ export const isStored = (statement: { readonly kind: string }): statement is Sto
 export const sqlSideOf = ({ kind }: Stored): SqlSide<Stored> => SIDES[kind];
 
 /** Reads the parts of the rows of all entries. A part that StarRocks does not tell is missing. */
-export async function readDeclared(session: Login, wanted: Wanted): Promise<Partial<ClusterRows>> {
+export async function readDeclared(session: Login, wanted: ToRead): Promise<Partial<ClusterRows>> {
   const found = {};
   for (const side of Object.values(SIDES)) {
     try {

@@ -23,6 +23,8 @@ export interface ClusterSeen {
   readonly fe_settings: Readonly<Record<string, Known<Settings>>>;
   /** Older names of FE settings, which conf files may still use, with the present ones. */
   readonly fe_aliases: Settings;
+  /** Global variables that differ from those of a new cluster. */
+  readonly variables?: Known<Settings>;
   /** Settings of each BE that differ from StarRocks' defaults, by BackendId. */
   readonly be_settings: Known<Readonly<Record<string, Settings>>>;
 }

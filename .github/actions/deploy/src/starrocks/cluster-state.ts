@@ -8,7 +8,7 @@ import { ROOT } from '../world/place.ts';
 import { isVoter, leaderRow } from '../world/row.ts';
 import { slowAnswer } from '../world/slow-answer.ts';
 import { type ClusterRows, type Known, known, unknown } from '../world/world.ts';
-import { readDeclared } from './by-sql.ts';
+import { readDeclared, type ToRead } from './by-sql.ts';
 import type { Sql } from './client.ts';
 import { httpGet } from './http-get.ts';
 import { type Account, aboutPassword, login } from './login.ts';
@@ -16,7 +16,6 @@ import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { checkRights } from './rights.ts';
 import { frontendRows } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
-import type { VolumeSettings } from './storage-volume.ts';
 import { type TabletCounts, tabletCounts } from './tablet-health.ts';
 import { withReports } from './tablet-reports.ts';
 import { membersInUtc, SESSION_IN_UTC } from './utc.ts';
@@ -30,11 +29,9 @@ export interface Ask {
   readonly forward: (host: string, port: number) => Promise<Duplex>;
 }
 
-export interface AskOptions extends Account {
+export interface AskOptions extends Account, ToRead {
   /** Time limit for everything that is asked of one node, in milliseconds. */
   readonly timeoutMs: number;
-  /** For a cluster that keeps its data on object storage. */
-  readonly volume?: VolumeSettings | undefined;
 }
 
 export interface FeOptions extends AskOptions {

@@ -5,11 +5,12 @@ import { DeployError } from '../error.ts';
 import { Semaphore } from '../semaphore.ts';
 import { closedPort } from '../ssh/closed-port.ts';
 import type { SetSettings } from '../world/by-sql/settings.ts';
+import { variablesToRead } from '../world/by-sql/variables.ts';
 import { runsAtLeast } from '../world/graceful-exit.ts';
 import { isOurs, movingAddress } from '../world/moving-address.ts';
 import { isTool, placesOf, servicesOf } from '../world/place.ts';
 import { asDeclared, asRegistered } from '../world/registered.ts';
-import type { RunningSetting, RunningSettings } from '../world/running-settings.ts';
+import type { RunningSettings } from '../world/running-settings.ts';
 import { holders, lookAt, members } from '../world/situation.ts';
 import type { BlacklistStatement, Statement } from '../world/sql-operations.ts';
 import { otherCluster } from '../world/strangers.ts';
@@ -116,12 +117,12 @@ export class LiveCluster {
   }
 
   /** Reads the leader's rows. Asks the FE first that answered last time. */
-  async rows(before: Pick<World, 'hosts' | 'cluster'>): Promise<World['cluster']> {
+  async rows(before: Pick<World, 'hosts' | 'cluster' | 'old_variables'>): Promise<World['cluster']> {
     const last = before.cluster.known ? before.cluster.value.asked : null;
     const asks = this.frontends()
       .filter(({ address }) => this.#mayAnswer(before.hosts, address, 'starrocks-fe'))
       .toSorted((a, b) => Number(b.address === last) - Number(a.address === last));
-    const rows = await observeCluster(asks, this.#options);
+    const rows = await observeCluster(asks, { ...this.#options, variables: variablesToRead(this.#desired, before) });
     if (!rows.known || rows.value.leader === null) return rows;
     this.#led.add(rows.value.leader);
     const all = { ...rows.value, led: [...this.#led], ...(await this.#namesIn(rows.value)) };
@@ -322,21 +323,20 @@ export class LiveCluster {
    */
   async runningSettings(world: World, ofBes: readonly string[]): Promise<RunningSettings> {
     const v = lookAt(this.#desired, world);
-    const asKnown = (settings: readonly RunningSetting[] | null | undefined) =>
-      settings == null ? unknown('StarRocks did not tell them') : known(settings);
     const frontends = v.frontends.flatMap(({ key, host, answers }) => {
       const ask = answers === true ? this.#ways.ask(host.address) : undefined;
-      return ask === undefined
-        ? []
-        : askFe(ask, this.#options, readFeSettings).then(all => [key, asKnown(all)] as const);
+      return ask === undefined ? [] : observeFe(ask, this.#options, readFeSettings).then(all => [key, all] as const);
     });
     const backends = async () => {
       const nodes = v.backends.filter(({ row, answers }) => row?.alive === true && answers === true);
-      const way = this.#wayToBackends(world);
       if (nodes.length === 0) return [];
-      if (!way.known) return nodes.map(({ key }) => [key, way] as const);
-      const byId = await askFe(way.value, this.#options, sql => readBeSettings(sql, ofBes));
-      return nodes.map(({ key, row }) => [key, asKnown(byId?.get(row?.id ?? ''))] as const);
+      const way = this.#wayToBackends(world);
+      const byId = way.known ? await observeFe(way.value, this.#options, sql => readBeSettings(sql, ofBes)) : way;
+      return nodes.map(({ key, row }) => {
+        if (!byId.known) return [key, byId] as const;
+        const own = byId.value.get(row?.id ?? '');
+        return [key, own === undefined ? unknown('be_configs has no rows for them') : known(own)] as const;
+      });
     };
     return Object.fromEntries((await Promise.all([Promise.all(frontends), backends()])).flat());
   }

@@ -1,9 +1,11 @@
 import { hostPort } from '#compiler/contract/address.ts';
+import { NOT_GLOBAL } from '#compiler/releases/variables.ts';
 import { DeployError } from '../error.ts';
 import { dial } from '../ssh/dial.ts';
 import { ROOT } from '../world/place.ts';
 import { type BackendRow, type FrontendRow, type Known, known, unknown } from '../world/world.ts';
 import type { ClusterSeen, Settings, StorageDisk, VolumeSeen } from './cluster-seen.ts';
+import { GLOBAL_VALUES, globalsIn, SESSION_VALUES, SHOW_HIDDEN } from './global-variables.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { hasRole, type SqlRow } from './rows.ts';
 import { SqlReader } from './sql-reader.ts';
@@ -72,6 +74,7 @@ export async function surveyCluster(access: SurveyAccess, limits: SurveyLimits =
       ...(isShared && { volume: await defaultVolume(reader, seesAll ? null : access.user) }),
       be_settings: whole(await reader.ask(beSettingsStatement(limits.settings)), limits.settings),
       disks: await disks(reader, backends, limits),
+      variables: await changedGlobals(reader),
       fe_aliases: config.known ? feAliases(config.value) : {},
       fe_settings: await settingsOfFes(frontends, own, access, limits, end),
     };
@@ -155,6 +158,18 @@ async function defaultVolume(reader: SqlReader, blind: string | null): Promise<K
   if (blind !== null)
     return unknown(`${blind} sees no default volume: \`GRANT USAGE ON ALL STORAGE VOLUMES TO USER '${blind}'\``);
   return known(null);
+}
+
+async function changedGlobals(reader: SqlReader): Promise<Known<Settings>> {
+  await reader.ask(SHOW_HIDDEN);
+  const [global, session] = [await reader.ask(GLOBAL_VALUES), await reader.ask(SESSION_VALUES)];
+  if (!session.known) return session;
+  return mapped(global, rows => {
+    const changed = [...globalsIn(rows, session.value)].filter(
+      ([name, one]) => !one.isDefault && !NOT_GLOBAL.has(name),
+    );
+    return Object.fromEntries(changed.map(([name, { value }]) => [name, value]));
+  });
 }
 
 /** A list that ends at the limit may lack the one setting that matters. */

@@ -16,8 +16,22 @@ export const setByHand = (v: View): Deviation[] =>
     hint: `The next restart takes it back. ${toKeep}`,
   }));
 
-/** Names the nodes whose running values nobody has compared. */
-export function unreadSettings({ frontends, backends, world }: View): Deviation[] {
+/** Names the running values that nobody has compared. */
+export const unreadSettings = (v: View): Deviation[] => [
+  ...unreadOfNodes(v),
+  ...(v.desired.variables !== undefined && v.rows?.variables === undefined ? [UNREAD_VARIABLES] : []),
+];
+
+const UNREAD_VARIABLES: Deviation = {
+  kind: 'settings-unread',
+  severity: 'warning',
+  node: null,
+  expected: 'the values of its global variables',
+  found: 'none, because StarRocks did not tell them',
+  hint: 'Look again later: this run has neither compared nor set them.',
+};
+
+function unreadOfNodes({ frontends, backends, world }: View): Deviation[] {
   const unread = [...frontends, ...backends].flatMap(node => {
     const drift = world.setting_drift?.[node.key];
     return drift?.known === false ? [{ node, reason: drift.reason }] : [];

@@ -22,6 +22,8 @@ export interface World {
   readonly leaving: readonly CompiledHost[];
   /** By address: location labels that BEs had from cluster.yaml, which no longer names them. */
   readonly old_locations?: Readonly<Record<string, string>>;
+  /** By name: values that global variables had from cluster.yaml, which no longer names them. */
+  readonly old_variables?: Readonly<Record<string, readonly string[]>>;
   /** By `address/path` of a conf file: `qe_max_connection 4096 → 4097`. Files whose old text is unknown are missing. */
   readonly changed_settings?: Readonly<Record<string, string>>;
   /** By node key: values that differ in the definition of its container, such as `FLAG true → True`. */
@@ -428,6 +430,14 @@ export interface ClusterRows {
   readonly user_missing?: boolean;
   /** null if the cluster has none yet; absent if cluster.yaml declares none, or if it could not be read. */
   readonly volume?: StorageVolume | null;
+  /** Global variables that cluster.yaml names, or once named. Absent if there are none, or if they could not be read. */
+  readonly variables?: Readonly<Record<string, GlobalVariable>>;
+}
+
+export interface GlobalVariable {
+  readonly value: string;
+  /** A new cluster has this value too. */
+  readonly isDefault: boolean;
 }
 
 export interface WideTable {

@@ -74,7 +74,7 @@ function differenceOf(v: View, node: Node): SqlDifference<SetSettings> | null {
   const drift = driftOf(v.world, key).flatMap(({ live, ...one }) => (live === undefined ? [] : [{ ...one, live }]));
   const values = { ...Object.fromEntries(drift.map(({ name, live }) => [name, live])), ...change?.settings };
   if (Object.keys(values).length === 0 || !takesSettings(v, node)) return null;
-  const [path, expects, digest] = [confPath(host, service.name), container.digest, service.digest];
+  const [path, expects, digest] = [change?.path ?? confPath(host, service.name), container.digest, service.digest];
   const again = Object.entries(change?.settings ?? {}).filter(([name]) => drift.every(one => one.name !== name));
   const reasons = [
     ...(current(node)

@@ -4,10 +4,11 @@ import { rootPassword, user } from './accounts.ts';
 import type { DeclaredBySql } from './entry.ts';
 import { locations } from './locations.ts';
 import { settings } from './settings.ts';
+import { variables } from './variables.ts';
 import { volume } from './volume.ts';
 
 /** Everything that cluster.yaml declares and SQL applies, by the action of its steps. */
-export const BY_SQL = { password: rootPassword, volume, user, set: settings, label: locations };
+export const BY_SQL = { password: rootPassword, volume, user, set: settings, label: locations, variables };
 
 export type SqlAction = keyof typeof BY_SQL;
 

@@ -1,0 +1,24 @@
+import { field } from '#compiler/contract/any-json.ts';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { parseJson } from '#compiler/contract/read-cluster-json.ts';
+import type { World } from '../world/world.ts';
+import { clusterJsonAt, commitsOf } from './git-history.ts';
+
+/** Few other lines of cluster.json have a text at this depth. */
+const A_VARIABLE = '-G^    "[a-z0-9_]+": "';
+
+/**
+ * Finds the global variables that cluster.yaml no longer names, with the values that it gave them.
+ * @param generated the folder of this deploy, inside a clone
+ */
+export async function oldVariables(generated: string, desired: ClusterJson): Promise<Pick<World, 'old_variables'>> {
+  const commits = await commitsOf(generated, 'cluster.json', A_VARIABLE);
+  const texts = await Promise.all(commits.map(commit => clusterJsonAt(generated, commit)));
+  const found = new Map<string, string[]>();
+  for (const text of texts) {
+    for (const [name, value] of Object.entries(field(parseJson(text ?? ''), 'variables') ?? {})) {
+      if (desired.variables?.[name] === undefined) found.set(name, [...(found.get(name) ?? []), String(value)]);
+    }
+  }
+  return found.size === 0 ? {} : { old_variables: Object.fromEntries(found) };
+}

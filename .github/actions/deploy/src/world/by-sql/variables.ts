@@ -1,0 +1,79 @@
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { someNames } from '#compiler/diagnostics/counted.ts';
+import { variableDefault } from '#compiler/releases/variables.ts';
+import { withRows } from '../change-world.ts';
+import { isShownAs } from '../conf-values.ts';
+import type { GlobalVariable, World } from '../world.ts';
+import type { DeclaredBySql } from './entry.ts';
+
+export interface SetVariables {
+  readonly kind: 'setVariables';
+  /** By name; null for StarRocks' default. */
+  readonly values: Readonly<Record<string, string | null>>;
+}
+
+/** Returns the names of the variables that a run has to read. */
+export const variablesToRead = (
+  { variables }: ClusterJson,
+  { old_variables }: Pick<World, 'old_variables'>,
+): string[] => Object.keys({ ...variables, ...old_variables });
+
+/** StarRocks sorts the words of sql_mode, and writes them in capitals. */
+const modes = (text: string): string => [...new Set(text.toUpperCase().match(/\w+/g))].sort().join();
+
+/** @param wanted null for the default */
+export function variableIs(name: string, found: GlobalVariable | undefined, wanted: string | null): boolean {
+  if (found === undefined) return false;
+  if (wanted === null) return found.isDefault;
+  return name === 'sql_mode' ? modes(found.value) === modes(wanted) : isShownAs(found.value, wanted);
+}
+
+const SHOWN = 5;
+
+/**
+ * Global variables get their declared values. One that has left cluster.yaml gets its default, if it still has a value from
+ * there. All others stay: a release change keeps old defaults, so a value does not show that a person has set it.
+ */
+export const variables: DeclaredBySql<SetVariables> = {
+  kind: 'setVariables',
+  title: 'set global variables',
+  text: 'setting global variables',
+  headline: ({ reasons }) => `sets ${reasons}`,
+  differences({ desired, world, rows }) {
+    const found = rows?.variables;
+    if (found === undefined) return [];
+    const left = Object.entries(world.old_variables ?? {}).flatMap(([name, old]) =>
+      old.some(value => variableIs(name, found[name], value)) ? [[name, null] as const] : [],
+    );
+    const changes = [...Object.entries(desired.variables ?? {}), ...left].filter(
+      ([name, wanted]) => !variableIs(name, found[name], wanted),
+    );
+    if (changes.length === 0) return [];
+    const shown = (value: string | null) => (value === '' ? 'empty' : (value ?? 'default'));
+    const texts = changes.map(([name, wanted]) => {
+      const was = found[name]?.value;
+      return was === undefined ? `${name} = ${shown(wanted)}` : `${name} ${shown(was)} → ${shown(wanted)}`;
+    });
+    const statement = { kind: 'setVariables', values: Object.fromEntries(changes) } as const;
+    return [{ wave: variables.title, at: null, reason: someNames(texts, SHOWN), statement }];
+  },
+  after: (world, { values }) => withRows(world, rows => ({ variables: { ...rows.variables, ...asShown(values) } })),
+  founded: desired => (desired.variables === undefined ? {} : { variables: {} }),
+  reviewed(world, base, head) {
+    const left = Object.entries(base.variables ?? {}).filter(([name]) => head.variables?.[name] === undefined);
+    const old_variables = Object.fromEntries(left.map(([name, value]) => [name, [value]]));
+    const found = variablesToRead(head, { old_variables }).flatMap(name => {
+      const byDefault = variableDefault(name, base.version);
+      const value = base.variables?.[name] ?? byDefault;
+      return value === undefined ? [] : [[name, { value, isDefault: value === byDefault }] as const];
+    });
+    if (left.length === 0 && head.variables === undefined) return world;
+    return withRows({ ...world, old_variables }, () => ({ variables: Object.fromEntries(found) }));
+  },
+  proofKey: (_, rows) => JSON.stringify(rows.variables) ?? '',
+};
+
+const asShown = (values: SetVariables['values']): Record<string, GlobalVariable> =>
+  Object.fromEntries(
+    Object.entries(values).map(([name, value]) => [name, { value: value ?? '', isDefault: value === null }]),
+  );
