@@ -1,6 +1,8 @@
 import { hostPort, isName } from '../contract/address.ts';
 import { NOTICE } from '../emit/notice.ts';
+import { sha256 } from '../emit/sha256.ts';
 import type { ClientProxy, Cluster } from '../model/cluster.ts';
+import followLoads from '../scripts/follow-loads.lua';
 
 /** Only the machine itself reaches it, and no other program listens there. */
 const HEALTH_ADDRESS = '127.0.0.112';
@@ -19,7 +21,7 @@ frontend health
 `;
 
 /**
- * Returns haproxy.cfg. HAProxy passes bytes on and reads nothing of them, so TLS reaches the FE, and so do redirects to BEs.
+ * Returns haproxy.cfg. HAProxy reads nothing of a MySQL connection, so TLS reaches the FE.
  * @param own address of the machine
  */
 export function haproxyConfig({ hosts, fe_ports }: Cluster, own: string, proxy: ClientProxy): string {
@@ -30,6 +32,9 @@ export function haproxyConfig({ hosts, fe_ports }: Cluster, own: string, proxy: 
       .flatMap(host => (host.fe === null ? [] : [host.address]))
       .map(fe => `  server ${fe} ${hostPort(fe, to)}${more.replace('NAME', fe)}\n`)
       .join('');
+  const names = hosts
+    .filter(host => isName(host.address) && (host.fe !== null || host.be.length > 0))
+    .map(({ address: name }) => `  server ${name} ${hostPort(name, health)}\n`);
   // A machine may find a loopback address for its own name.
   const listen = isName(own) ? '' : own;
   // With `transparent`, HAProxy listens on an address that the machine does not have yet (IP_FREEBIND, without a capability).
@@ -42,6 +47,10 @@ global
   fd-hard-limit 50000
   stats socket unix@admin.sock mode 600 level admin expose-fd listeners
   lua-load "\${CONFIG}/leaders.lua"
+  # haproxy.sh does not watch the next file, so this line changes with it: ${sha256(followLoads).slice(0, 12)}
+  lua-load "\${CONFIG}/follow-loads.lua"
+  # An FE accepts 32 KB of headers, in which a load lists its columns.
+  tune.bufsize 49152
 
 defaults
   log global
@@ -64,6 +73,13 @@ frontend mysql
 
 frontend http
   ${binds(http_port)}
+  mode http
+  acl load path_reg ^/api/[^/]+/[^/]+/_stream_load$ ^/api/transaction/load$
+  acl transaction path_reg ^/api/transaction/(begin|prepare|commit|rollback)$
+  acl has_body req.hdr_val(content-length) gt 0
+  acl has_body req.hdr(transfer-encoding) -m found
+  http-request lua.follow_load if { method PUT } load || { method PUT POST } transaction !has_body
+  use_backend loads if { var(txn.load_address) -m found }
   default_backend http
 ${address === null ? '' : healthFrontend(proxy)}
 # The port is closed while an FE starts, and the answer is 500 from the moment on when it prepares to stop.
@@ -77,11 +93,25 @@ backend mysql
   # After a first failure, the next checks follow at once: a slow answer is none yet.
   default-server check inter 1s fastinter 200ms fall 3 rise 1
 ${servers(query_port)}
-# All requests of a client go to the same FE, which a transaction of Stream Load needs.
+# All requests of a client go to the same FE.
 backend http
+  mode http
+  # An FE keeps the session of its SQL API with the connection, so no other client may get that.
+  http-reuse never
   balance source
   hash-type consistent
 ${servers(health, ' track mysql/NAME')}
+# The BE that an FE has chosen: see follow-loads.lua.
+backend loads
+  mode http
+  option http-server-close
+  http-request set-dst var(txn.load_address)
+  http-request set-dst-port var(txn.load_port)
+  server 0.0.0.0 0.0.0.0:0
+
+# No client comes here: follow-loads.lua reads the addresses of these names.
+backend names
+${names.join('')}
 # No client comes here: see leaders.lua.
 backend leaders
   # While a follower is silent, healthy FEs need up to a minute for this answer.

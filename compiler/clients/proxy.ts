@@ -3,6 +3,7 @@ import { TOOL_DATA } from '../contract/tool-data.ts';
 import { type ComposeService, confined, logAndLabels } from '../emit/compose.ts';
 import { type MountedFile, mountedFile } from '../emit/mounted-file.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
+import followLoads from '../scripts/follow-loads.lua';
 import haproxy from '../scripts/haproxy.sh';
 import leaders from '../scripts/leaders.lua';
 import { haproxyConfig } from './haproxy-config.ts';
@@ -43,6 +44,7 @@ export function proxyFiles(cluster: Cluster, { address: own, proxy }: Host): Mou
   // clients would wait for ever for an answer.
   const others = proxy.address === null ? proxy.hosts.filter(host => host !== own) : [];
   return [
+    mountedFile('conf/haproxy/follow-loads.lua', followLoads),
     mountedFile('conf/haproxy/haproxy.cfg', haproxyConfig(cluster, own, proxy)),
     mountedFile('conf/haproxy/haproxy.sh', haproxy, NAME),
     mountedFile('conf/haproxy/leaders.lua', leaders),

@@ -124,18 +124,21 @@ function connections(cluster: Cluster): string {
   const { query_port, http_port } = fe_ports;
   const several = frontends.slice(0, 3).map(address => hostPort(address, query_port));
   const moving = movingProxy(cluster);
-  const { where, jdbc, http } =
+  const { where, jdbc } =
     moving === null
       ? {
           where: `${proxyText(cluster)}Any FE answers. Name several where the client takes several, so that one of them may be away.`,
           jdbc: `loadbalance://${several.join(',')}`,
-          http: hostPort(first, http_port),
         }
       : {
           where: `Applications connect to ${code(moving.address)}. One of the machines with HAProxy has this address, and HAProxy knows the FEs that serve.`,
           jdbc: `//${hostPort(moving.address, moving.port)}`,
-          http: hostPort(moving.address, moving.http_port),
         };
+  const proxy = firstProxy(cluster);
+  const load =
+    proxy === undefined
+      ? { way: 'the FE redirects to a BE, so the client must reach both', curl: 'curl --location-trusted', at: hostPort(first, http_port) }
+      : { way: 'HAProxy passes it on to a BE', curl: 'curl', at: hostPort(proxy.address ?? proxy.hosts[0] ?? first, proxy.http_port) };
   return `${where}
 
 MySQL client:
@@ -146,9 +149,9 @@ JDBC:
 
     jdbc:mysql:${jdbc}/
 
-Stream load (the FE redirects to a BE, so the client must reach both):
+Stream load (${load.way}):
 
-    curl --location-trusted -u root${password_env === null ? ':' : ''} -H "Expect: 100-continue" -T FILE http://${http}/api/DATABASE/TABLE/_stream_load
+    ${load.curl} -u root${password_env === null ? ':' : ''} -H "Expect: 100-continue" -T FILE http://${load.at}/api/DATABASE/TABLE/_stream_load
 
 ${
   password_env === null
@@ -159,15 +162,17 @@ ${
 }`;
 }
 
+const firstProxy = ({ hosts }: Cluster): ClientProxy | undefined => hosts.flatMap(host => host.proxy ?? [])[0];
+
 /** Returns null for a cluster without an address that moves. */
-function movingProxy({ hosts }: Cluster): (ClientProxy & { readonly address: string }) | null {
-  const [proxy] = hosts.flatMap(host => host.proxy ?? []);
+function movingProxy(cluster: Cluster): (ClientProxy & { readonly address: string }) | null {
+  const proxy = firstProxy(cluster);
   return proxy === undefined || proxy.address === null ? null : { ...proxy, address: proxy.address };
 }
 
 /** Returns '' for a cluster without a proxy. */
-function proxyText({ hosts }: Cluster): string {
-  const [first] = hosts.flatMap(({ proxy }) => proxy ?? []);
+function proxyText(cluster: Cluster): string {
+  const first = firstProxy(cluster);
   if (first === undefined) return '';
   return `Applications connect to HAProxy, which knows the FEs that serve: ${first.hosts.map(host => code(hostPort(host, first.port))).join(' or ')} (MySQL), ${first.hosts.map(host => code(hostPort(host, first.http_port))).join(' or ')} (HTTP).
 
@@ -189,7 +194,7 @@ function portsToOpen(cluster: Cluster): string {
     ['from', 'to', 'TCP ports'],
     [
       ['clients', fe, `${query_port} (MySQL), ${http_port} (HTTP)`],
-      ['clients that load', be, `${of('be_http_port')} (stream load is redirected there)`],
+      [`clients that load${firstProxy(cluster) === undefined ? '' : ' without HAProxy'}`, be, `${of('be_http_port')} (stream load is redirected there)`],
       ...confPorts(fes.flatMap(host => host.fe ?? [])).map(text => ['clients', fe, text]),
       ...confPorts(bes.flatMap(host => host.be)).map(text => ['clients', be, text]),
       [fe, fe, [edit_log_port, http_port, rpc_port, query_port].concat(meta).join(', ')],
@@ -203,6 +208,7 @@ function portsToOpen(cluster: Cluster): string {
           : [
               ['clients', markdown(address), `${proxy.port} (MySQL), ${proxy.http_port} (HTTP)`],
               [markdown(address), fe, `${query_port}, ${http_port}`],
+              [markdown(address), be, of('be_http_port')],
             ],
       ),
       ...(moving === null

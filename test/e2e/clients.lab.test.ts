@@ -9,6 +9,7 @@ import { isServed, type Place, withClients } from './client-stream.ts';
 import { becomes, codesOf, titlesOf } from './cluster.ts';
 import { LabCluster } from './lab-cluster.ts';
 import { describeWith } from './with-programs.ts';
+import { CLIENT_DATABASE } from './writing-client.ts';
 
 const version = storyRelease('4.1.8');
 
@@ -72,6 +73,16 @@ function story(): void {
     );
     const answer = await fetch(`http://${first.address}:8080/api/health`);
     expect(await answer.json()).toMatchObject({ status: 'OK' });
+  });
+
+  it('take a Stream Load from a client that follows no redirect', async () => {
+    const answer = await fetch(`http://${first.address}:8080/api/${CLIENT_DATABASE}/stock/_stream_load`, {
+      method: 'PUT',
+      headers: { authorization: `Basic ${btoa('root:')}` },
+      body: '1\n',
+      redirect: 'error',
+    });
+    expect(await answer.json()).toMatchObject({ Status: 'Success' });
   });
 
   it('are replaced one by one, and clients that know both always find one', async () => {

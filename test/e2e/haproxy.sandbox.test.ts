@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, get, type Server } from 'node:http';
+import { Agent, createServer, get, type IncomingMessage, type RequestOptions, request, type Server } from 'node:http';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
@@ -10,8 +10,9 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { proxyFiles } from '#compiler/clients/proxy.ts';
 import { killGroup } from '../sandbox/docker/container.ts';
 import { cluster, host } from '../unit/compiler/back/sample.ts';
+import { type FakeHttp, fakeBeHttp, fakeFeHttp, type HttpAnswer } from '../unit/starrocks/fake-loads.ts';
 
-/** Real HAProxy with the compiled files, before web servers that play FEs. */
+/** Real HAProxy with the compiled files, before web servers that play FEs and BEs. */
 const at = (last: number): string => `127.0.93.${last}`;
 const PROXY = at(100);
 const ALONE = ['--mount', '--map-root-user'];
@@ -20,6 +21,7 @@ const canRun = spawnSync('unshare', [...ALONE, 'haproxy', '-v']).status === 0 ||
 let folder: string;
 let proxy: ChildProcess;
 const servers: Server[] = [];
+const nodes: FakeHttp[] = [];
 
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-haproxy-'));
@@ -30,6 +32,7 @@ afterEach(async () => {
   killGroup(proxy.pid ?? Number.NaN);
   await ended;
   for (const server of servers.splice(0)) server.close().closeAllConnections();
+  for (const node of nodes.splice(0)) node.close();
   rmSync(folder, { recursive: true });
 });
 
@@ -72,7 +75,7 @@ async function drained(): Promise<string[]> {
 
 const servedBy = (): Promise<string> =>
   once(get({ host: PROXY, port: 8080, agent: false }), 'response').then(
-    ([response]) => text(response),
+    ([response]) => (response.statusCode === 503 ? 'nobody' : text(response)),
     () => 'nobody',
   );
 
@@ -97,5 +100,121 @@ describe.skipIf(!canRun)('HAProxy', () => {
       knowNames(`${address} db-1\n`);
       await expect.poll(servedBy, PATIENT).toBe(address);
     }
+  });
+});
+
+const LOAD = '/api/sales/orders/_stream_load';
+
+/** @param answer to everything but the checks of HAProxy */
+async function startFeThat(address: string, answer: (request: IncomingMessage) => HttpAnswer): Promise<void> {
+  const isCheck = ({ url = '' }: IncomingMessage) => /health|SHOW_HA/.test(url);
+  nodes.push(await fakeFeHttp(one => (isCheck(one) ? { body: 'well' } : answer(one)), { host: address, port: 8030 }));
+}
+
+/** Its answer tells what has arrived. */
+async function startBe(address: string): Promise<void> {
+  const told = (rows: string, { url, headers }: IncomingMessage): HttpAnswer => ({
+    body: { at: address, url, bytes: rows.length, columns: headers['columns']?.length },
+  });
+  nodes.push(await fakeBeHttp(told, { host: address, port: 8040 }));
+}
+
+const redirectTo =
+  (place: string) =>
+  ({ url }: IncomingMessage): HttpAnswer => ({ location: `http://${place}${url}` });
+
+async function startServingProxy(frontends: readonly string[], names = ''): Promise<void> {
+  startProxy(frontends, names);
+  await expect.poll(async () => (await send({ method: 'GET', path: '/api/health' })).body, PATIENT).toBe('well');
+}
+
+/** A client that follows no redirect. */
+async function send(options: RequestOptions, rows = '') {
+  const sent = request({ host: PROXY, port: 8080, agent: false, method: 'PUT', path: LOAD, ...options });
+  sent.on('error', () => undefined).end(rows);
+  const [response] = (await once(sent, 'response')) as [IncomingMessage];
+  const body = await text(response);
+  return {
+    status: response.statusCode,
+    location: response.headers.location,
+    body: body.match(/^["{]/) ? JSON.parse(body) : body,
+  };
+}
+
+describe.skipIf(!canRun)('HAProxy and a Stream Load', () => {
+  it('sends each one to the BE that an FE chooses, which sees the login and the headers but no row', async () => {
+    await Promise.all([startBe(at(11)), startBe(at(12))]);
+    const chosen = [at(12), at(11), at(11)];
+    const seen: IncomingMessage['headers'][] = [];
+    await startFeThat(at(1), one => redirectTo(`${chosen[seen.push(one.headers) - 1]}:8040`)(one));
+    await startServingProxy([at(1), at(2)]);
+    const options = { auth: 'app:secret', headers: { columns: 'c'.repeat(30_000) } };
+    for (const be of chosen) {
+      const { body } = await send(options, '1\n'.repeat(500_000));
+      expect(body).toEqual({ at: be, url: LOAD, bytes: 1_000_000, columns: 30_000 });
+    }
+    const authorization = `Basic ${btoa('app:secret')}`;
+    expect(seen[0]).toMatchObject({ ...options.headers, authorization, expect: '100-continue', 'content-length': '0' });
+  });
+
+  it('finds a BE by its name, and by an address of IPv6', async () => {
+    await Promise.all([startBe(at(2)), startBe('::1')]);
+    const places = ['db-2:8040', '[::1]:8040'];
+    await startFeThat(at(1), one => redirectTo(places.shift() ?? '')(one));
+    await startServingProxy(['db-1', 'db-2'], `${at(1)} db-1\n${at(2)} db-2\n`);
+    expect([(await send({}, '1')).body.at, (await send({}, '1')).body.at]).toEqual([at(2), '::1']);
+  });
+
+  it('follows a transaction to the leader and its BE, and lets the leader do each step once', async () => {
+    await startBe(at(11));
+    const steps: string[] = [];
+    await startFeThat(at(1), redirectTo(`${at(2)}:8030`));
+    await startFeThat(at(2), one => {
+      steps.push(one.url ?? '');
+      return one.url?.endsWith('commit') ? { body: { Status: 'OK' } } : redirectTo(`${at(11)}:8040`)(one);
+    });
+    await startServingProxy([at(1), at(2)]);
+    const [begin, load, commit] = ['/api/transaction/begin', '/api/transaction/load', '/api/transaction/commit'];
+    // The proxy chooses the first FE by chance.
+    for (let time = 0; time < 10; time += 1) {
+      expect((await send({ method: 'POST', path: begin })).body).toEqual({ at: at(11), url: begin, bytes: 0 });
+      expect((await send({ path: load }, '1\n')).body).toEqual({ at: at(11), url: load, bytes: 2 });
+      expect((await send({ method: 'POST', path: commit })).body).toEqual({ Status: 'OK' });
+      expect(steps.splice(0)).toEqual([begin, load, commit]);
+    }
+  });
+
+  it('gives the client a refusal of the FE, and the redirect to a BE that the proxy cannot reach', async () => {
+    const away = [`http://${at(13)}:8040${LOAD}`, `http://db-9:8040${LOAD}`];
+    const answers: HttpAnswer[] = [{ status: 401, body: 'denied' }, ...away.map(location => ({ location })), 'cut'];
+    await startFeThat(at(1), () => answers.shift() ?? {});
+    await startServingProxy([at(1)]);
+    expect(await send({}, '1')).toEqual({ status: 401, body: 'denied' });
+    for (const location of away) expect(await send({}, '1')).toEqual({ status: 307, location, body: '' });
+    expect((await send({}, '1')).status).toBe(502);
+  });
+
+  it('follows no other redirect, and gives no client the connection of another one', async () => {
+    await startBe(at(11));
+    const ports = new Set<number | undefined>();
+    await startFeThat(at(1), one => {
+      ports.add(one.socket.remotePort);
+      return redirectTo(`${at(11)}:8040`)(one);
+    });
+    await startServingProxy([at(1)]);
+    // HAProxy shares a connection only from the second request of a client on.
+    const clients = [new Agent({ keepAlive: true }), new Agent({ keepAlive: true })];
+    const portsOf = async (agent: Agent): Promise<unknown[]> => {
+      ports.clear();
+      for (const path of [LOAD, '/api/_stop_be', '/api/v1/catalogs/default_catalog/sql'])
+        expect((await send({ agent, method: 'GET', path })).status).toBe(307);
+      return [...ports];
+    };
+    const used: unknown[][] = [];
+    for (const agent of [...clients, ...clients]) used.push(await portsOf(agent));
+    for (const agent of clients) agent.destroy();
+    const [first = [], second = []] = used;
+    expect(used).toEqual([first, second, first, second]);
+    expect(new Set([...first, ...second]).size).toBe(2);
   });
 });

@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto';
 import { hostPort } from '#compiler/contract/address.ts';
 import type { BasicLogin, LoadRequest } from '../wire/load-request.ts';
 import { passwordHash } from '../wire/mysql-packets.ts';
+import { isBlacklisted } from './blacklist.ts';
 import { emptyState } from './cluster-state.ts';
 import type { FrontendProcess } from './frontend-process.ts';
 import { authorize } from './privileges.ts';
@@ -17,7 +18,9 @@ export function coordinator(fe: FrontendProcess): string | null {
   const able = backends.filter(
     be => be.alive && !be.decommissioned && (be.kind === 'backend' || run_mode === 'shared_data'),
   );
-  const chosen = able[randomInt(Math.max(1, able.length))];
+  const wanted = able.filter(({ id }) => !isBlacklisted(id));
+  const among = wanted.length > 0 ? wanted : able;
+  const chosen = among[randomInt(Math.max(1, among.length))];
   return chosen === undefined ? null : hostPort(chosen.host, chosen.http_port);
 }
 

@@ -45,6 +45,8 @@ describe('the proxy of clients', () => {
   it('is in the page for people', () => {
     expect(readme(proxied())).toContain('`192.168.1.10:3306` or `192.168.1.11:3306` (MySQL)');
     expect(readme(proxied())).toContain('["HAProxy"]');
+    expect(readme(proxied())).toMatch(/curl -u root: .* http:\/\/192.168.1.10:8080\/api\/DATABASE/);
+    expect(readme(proxied())).toContain('| 192.168.1.10 | BE machines | 8040 |');
   });
 
   it('changes no file of other machines', () => {
@@ -68,10 +70,15 @@ describe('the proxy of clients', () => {
   });
 
   it('sends nobody to an FE that says it will stop, or that knows no leader', () => {
-    const [, mysql = '', , leaders = ''] = textOf(proxied(), 'conf/haproxy/haproxy.cfg').split(/^backend /m);
+    const backends = textOf(proxied(), 'conf/haproxy/haproxy.cfg').split(/^backend /m);
+    const [mysql, leaders] = ['mysql', 'leaders'].map(name => backends.find(one => one.startsWith(name)));
     expect(mysql).toMatch(/uri \/api\/health\n {2}http-check expect ! rstatus \^5\n/);
     expect(leaders).toMatch(/SHOW_HA\n {2}http-check expect ! rstring '"\(master\|role\)":"\(unknown\|UNKNOWN\)"'\n/);
     expect(textOf(proxied(), 'conf/haproxy/leaders.lua')).toContain('server:set_drain()');
+  });
+
+  it('lets no two clients share an HTTP connection, with which an FE keeps the session of its SQL API', () => {
+    expect(textOf(proxied(), 'conf/haproxy/haproxy.cfg')).toMatch(/^backend http\n(?: .*\n)* {2}http-reuse never\n/m);
   });
 
   it('waits for an FE that names its leader only after 54 s, as real ones do while a follower is silent', () => {
