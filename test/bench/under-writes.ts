@@ -50,6 +50,7 @@ export function restartsOfBackends(): AsyncGenerator<string> {
     }
     yield `a rolling restart of all BEs: ${totalText(ours)}`;
     yield `the plain way: ${totalText(plain)}`;
+    yield '  (on the same cluster, so with the same fe.conf and be.conf, and not with the defaults of StarRocks)';
     yield `ours takes ${(usualSeconds(ours) / usualSeconds(plain)).toFixed(2)} times as long`;
     yield estimateText(ours);
   });
@@ -69,6 +70,7 @@ export function changeOfRelease(): AsyncGenerator<string> {
     }
     yield `a change of the patch release: ${totalText(runs)}`;
     yield `failed at BEs: ${failuresText(runs.flatMap(sentAtBackends))}`;
+    yield `the longest pause of writes: ${runs.map(pauseText).join('; ')}`;
     yield estimateText(runs);
   });
 }
@@ -181,6 +183,12 @@ const usualSeconds = (all: readonly Measured[]): number => median(all.map(one =>
 
 const totalText = (all: readonly Measured[]): string =>
   `${all.filter(one => one.isWhole).length} of ${all.length} ended in one run, in ${usualSeconds(all).toFixed(0)} s (median); failed ${failuresText(all.flatMap(one => one.sent))}`;
+
+function pauseText({ report: { interruption }, sent }: Deployed): string {
+  const reported = [interruption?.inserts, interruption?.loads].map(one => one?.pauses.longest_seconds ?? Number.NaN);
+  const felt = Math.max(longestPause(sent, 'INSERTs'), longestPause(sent, 'loads'));
+  return `${Math.max(...reported).toFixed(1)} s in the report, ${felt.toFixed(1)} s for the client`;
+}
 
 function estimateText(runs: readonly Deployed[]): string {
   const each = runs.map(({ estimate, seconds }) => {

@@ -469,7 +469,7 @@ describe('restart', () => {
       expect.stringMatching(/^ {2}by ada@laptop, commit [0-9a-f]{12}$/),
       '  why: it felt slow',
       '  done: restart starrocks-be on 127.0.0.182',
-      expect.stringMatching(/^ {2}\d+ probes of the FEs, /),
+      expect.stringMatching(/^ {2}\d+ of \d+ reads failed, .*; writes were not tried; \d+ probes of the FEs, /),
       '  kept on 127.0.0.182',
     ]);
     expect(second).toContain('deploy: changed');

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import type { Statements } from '#deploy/verify/interruption.ts';
 import type { SandboxHost } from '../sandbox/sandbox.ts';
 import { noticedBy } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
@@ -27,6 +28,8 @@ it('is none while a BE restarts, and none while a follower does', async () => {
     expect([report.outcome, noticedBy(report)]).toEqual(['changed', [{}, 0, 0]]);
     // On a busy machine there are few probes, but each FE is asked more than once.
     expect(report.interruption?.probes).toBeGreaterThan(cluster.hosts.length);
+    expect(report.interruption?.be_reads?.tried).toBeGreaterThan(0);
+    expect([report.interruption?.be_reads?.failed, report.interruption?.inserts]).toEqual([0, undefined]);
   }
 });
 
@@ -45,7 +48,11 @@ it('costs no row that was acknowledged meanwhile, and the table of those rows is
   const database = () => cluster.sql(leader, "SHOW DATABASES LIKE 'starrocks_ha_write_check'");
   const { interruption } = await restart('starrocks-be', leader, true);
   expect(interruption?.rows).toEqual({ written: expect.any(Number), lost: 0 });
-  expect(interruption?.rows?.written).toBeGreaterThan(0);
+  for (const { tried = 0, failed = 0 } of [
+    interruption?.inserts ?? {},
+    interruption?.loads ?? {},
+  ] as Partial<Statements>[])
+    expect(tried).toBeGreaterThan(failed);
   expect(await database()).toEqual([]);
   // As a run that was killed leaves it.
   await cluster.sql(leader, 'CREATE DATABASE IF NOT EXISTS starrocks_ha_write_check');

@@ -63,7 +63,7 @@ describe('BEs of one FE', () => {
     }
     for (const machine of machines) await untilAlive(machine);
     const [late] = machines;
-    await sendRowStatement(sql, { kind: 'createRows', replicas: 3 }, 'root');
+    await sendRowStatement(sql, { kind: 'createRows', replicas: 3, backends: 3 }, 'root');
     await sendRowStatement(sql, { kind: 'writeRow', number: 1 }, 'root');
     await late.stop('be');
     await until('it is called dead', async () => (await row(late))['Alive'] === 'false');
@@ -85,7 +85,7 @@ describe('BEs of one FE', () => {
 
   it('make a table only if there are as many as it has replicas, and take its rows while most of these are up', async () => {
     const [one, two] = [site.machine(1), site.machine(2)];
-    const create = () => sendRowStatement(sql, { kind: 'createRows', replicas: 2 }, 'root');
+    const create = () => sendRowStatement(sql, { kind: 'createRows', replicas: 2, backends: 2 }, 'root');
     const write = (number: number) => sendRowStatement(sql, { kind: 'writeRow', number }, 'root');
     one.start('be');
     await addBackend(one);
@@ -96,11 +96,15 @@ describe('BEs of one FE', () => {
     await untilAlive(two);
     await create();
     for (const number of [1, 2, 2, 3]) await write(number);
-    expect([await countRows(sql, 3), await countRows(sql, 2), await hasRows(sql)]).toEqual([3, 2, true]);
+    expect([await countRows(sql, 'inserts', 3), await countRows(sql, 'inserts', 2), await hasRows(sql)]).toEqual([
+      3,
+      2,
+      true,
+    ]);
     await two.stop('be');
     await until('it is called dead', async () => (await row(two))['Alive'] === 'false');
     await expect(write(4)).rejects.toThrow('Tablet lost replicas');
-    expect(await countRows(sql, 4)).toBe(3);
+    expect(await countRows(sql, 'inserts', 4)).toBe(3);
     await sendRowStatement(sql, { kind: 'dropRows' }, 'root');
     expect(await hasRows(sql)).toBe(false);
   });

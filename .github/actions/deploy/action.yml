@@ -91,7 +91,7 @@ inputs:
     required: false
     default: "false"
   check-writes:
-    description: Write a row a second into a table of its own while nodes restart, and fail if one of them is lost
+    description: Send an INSERT and a Stream Load a second while nodes restart, report those that fail, and fail if an acknowledged row is lost
     required: false
     default: "false"
   parallelism:

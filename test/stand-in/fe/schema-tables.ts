@@ -8,7 +8,7 @@ import { SqlError } from './sql-error.ts';
  * BEs answer queries, also those of information_schema, and compute nodes do if no BE is alive
  * (FeConstants.BACKEND_NODE_NOT_FOUND_ERROR).
  */
-function needsBackend({ backends }: ClusterState): void {
+export function needsBackend({ backends }: ClusterState): void {
   if (!backends.some(({ alive }) => alive)) {
     throw new SqlError('Backend node not found. Check if any backend node is down.');
   }

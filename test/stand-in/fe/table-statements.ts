@@ -1,6 +1,7 @@
 import { asks, type CatalogRule, changes, NAME, plain, propertiesIn, TABLE, table } from './catalog-rule.ts';
-import { onTable } from './privileges.ts';
+import { onSystem, onTable } from './privileges.ts';
 import { setReplicas } from './replicas.ts';
+import { needsBackend } from './schema-tables.ts';
 import { analyzing } from './sql-error.ts';
 import { alterTables, withTable } from './written-tables.ts';
 
@@ -28,6 +29,14 @@ export const TABLE_RULES: readonly CatalogRule[] = [
           state,
         ),
       ),
+  ],
+  [
+    'SELECT COUNT\\(\\*\\) AS found FROM TABLE\\(generate_series\\(1, ?(\\d+)\\)\\)',
+    ([last = '']) =>
+      asks(onSystem(), state => {
+        needsBackend(state);
+        return table('found', [[last]]);
+      }),
   ],
   [
     `DELETE FROM ${TABLE} WHERE id > (\\d+)`,

@@ -4,37 +4,56 @@ import { historyText } from '#deploy/report/history-text.ts';
 import { interruptionText } from '#deploy/report/interruption-text.ts';
 import { summary } from '#deploy/report/summary.ts';
 import { terminal } from '#deploy/report/terminal.ts';
-import type { Interruption } from '#deploy/verify/interruption.ts';
+import type { Interruption, Statements } from '#deploy/verify/interruption.ts';
 import { report } from './sample.ts';
 
 const none = { count: 0, longest_seconds: 0, leader: null };
-const smooth: Interruption = { probes: 4120, failed: {}, reads: none, writes: none };
+const sent = (failed: number, tried: number, longest_seconds = 0): Statements => ({
+  tried,
+  failed,
+  pauses: longest_seconds === 0 ? none : { ...none, count: 1, longest_seconds },
+});
+const ofFrontends = { probes: 4120, failed: {}, reads: none, writes: none };
+const smooth: Interruption = { ...ofFrontends, be_reads: sent(0, 180) };
 const leader = { from: '10.0.0.10', to: '10.0.0.11' };
 
+const READS = '0 of 180 reads failed, no pause; writes were not tried';
+const FES = '4,120 probes of the FEs, no unexpected failure';
+const written = { inserts: sent(0, 157), loads: sent(0, 155) };
+
 it.each<[Partial<Interruption>, string]>([
-  [{}, '4,120 probes of the FEs, no unexpected failure, no gap.'],
+  [{}, `${READS}; ${FES}.`],
   [
     { writes: { count: 1, longest_seconds: 2.3, leader } },
-    '4,120 probes of the FEs, no unexpected failure, longest gap 2.3 s for writes, when the leader moved from 10.0.0.10 to 10.0.0.11.',
+    `${READS}; ${FES}, no leader for 2.3 s, when the leader moved from 10.0.0.10 to 10.0.0.11.`,
   ],
   [
     { failed: { '10.0.0.11': 1, '10.0.0.12': 1200 } },
-    '4,120 probes of the FEs, 1,201 unexpected failures (1 on 10.0.0.11, 1,200 on 10.0.0.12), no gap.',
+    `${READS}; 4,120 probes of the FEs, 1,201 unexpected failures (1 on 10.0.0.11, 1,200 on 10.0.0.12).`,
   ],
   [
     { reads: { ...none, longest_seconds: 14 }, writes: { ...none, longest_seconds: 16 } },
-    '4,120 probes of the FEs, no unexpected failure, longest gap 14.0 s.',
+    `${READS}; ${FES}, no FE answered for 14.0 s.`,
   ],
   [
-    { rows: { written: 312, lost: 0 } },
-    '4,120 probes of the FEs, no unexpected failure, no gap; 312 of 312 rows written meanwhile are there.',
+    { ...written, rows: { written: 312, lost: 0 } },
+    `0 of 180 reads, 0 of 157 INSERTs and 0 of 155 loads failed, no pause; 312 of 312 rows written meanwhile are there; ${FES}.`,
   ],
   [
-    { rows: { written: 312, lost: null } },
-    '4,120 probes of the FEs, no unexpected failure, no gap; nobody could read back the 312 rows written meanwhile.',
+    { inserts: sent(2, 1157, 7), loads: sent(6, 1155, 14), rows: { written: 312, lost: null }, last_error: 'No BE' },
+    `0 of 180 reads, 2 of 1,157 INSERTs and 6 of 1,155 loads failed, longest pause 14.0 s for loads; nobody could read back the 312 rows written meanwhile; ${FES}; the last error was "No BE".`,
   ],
+  // StarRocks made no table.
+  [{ rows: { written: 0, lost: 0 } }, `${READS}; ${FES}.`],
 ])('%j is one sentence', (found, sentence) => {
   expect(interruptionText({ ...smooth, ...found })).toBe(sentence);
+});
+
+it('says of the record of an older release that it knows nothing of failures at BEs', () => {
+  expect(interruptionText(ofFrontends)).toBe(`Failures at BEs were not counted; writes were not tried; ${FES}.`);
+  expect(interruptionText({ ...ofFrontends, rows: { written: 3, lost: 0 } })).toBe(
+    `Failures at BEs were not counted; 3 of 3 rows written meanwhile are there; ${FES}.`,
+  );
 });
 
 it('stands in the terminal, the job summary, the record and its history', () => {

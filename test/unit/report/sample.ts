@@ -60,6 +60,7 @@ export const hostile = (text: string): RunReport => ({
   interruption: {
     ...{ probes: 1, failed: { [text]: 1 }, reads: { count: 0, longest_seconds: 0, leader: null } },
     writes: { count: 1, longest_seconds: 2, leader: { from: text, to: text } },
+    last_error: text,
   },
   frontends: [{ IP: text, ErrMsg: text }],
   backends: [{ [text]: text }],

@@ -40,7 +40,7 @@ it('says why rows could be neither written nor read', async () => {
 });
 
 it('writes the first row before the first node stops, because a BE that is down may prevent the table', async () => {
-  const fe = await fakeFe(sql => (sql.startsWith('SELECT COUNT') ? [{ found: '1' }] : 'ok'));
+  const fe = await fakeFe(sql => (sql.startsWith('SELECT COUNT') ? [{ found: sql.split(' ').at(-1) ?? '' }] : 'ok'));
   const desired = cluster([{}, {}, {}]);
   const options = {
     ...{ desired: { cluster: desired }, request: { intent: 'converge' }, password: null, checkWrites: true },

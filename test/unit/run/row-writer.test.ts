@@ -1,76 +1,157 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { reasonOf } from '#deploy/run/client-probes.ts';
 import { RowWriter, removeLeftRows } from '#deploy/run/row-writer.ts';
-import { type Answer, type FakeFe, fakeFe } from '../starrocks/fake-fe.ts';
+import type { WriteKind } from '#deploy/starrocks/row-statements.ts';
+import { type Answer, dial, type FakeFe, fakeFe } from '../starrocks/fake-fe.ts';
+import { type FakeHttp, fakeBeHttp, fakeFeHttp, type HttpAnswer } from '../starrocks/fake-loads.ts';
+
+const LOAD_PATH = '/api/starrocks_ha_write_check/loaded/_stream_load';
 
 let fe: FakeFe;
-/** Ids in the table; null while there is none. */
-let rows: number[] | null;
-/** Returns an answer that replaces the usual one of the FE, or null. */
+let feHttp: FakeHttp;
+let be: FakeHttp;
+/** Ids in each table; null while there are no tables. */
+let tables: Record<string, number[]> | null;
+/** Each returns an answer that replaces the usual one, or null. */
 let trouble: (sql: string) => Answer | null;
+let troubleAtBe: (rows: string) => HttpAnswer | null;
+let troubleAtFe: () => HttpAnswer | null;
+/** How each write ended: why it failed, or null. */
+let ends: Record<WriteKind, (string | null)[]>;
 
 beforeEach(async () => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
-  rows = null;
-  trouble = () => null;
+  tables = null;
+  trouble = troubleAtBe = troubleAtFe = () => null;
+  ends = { inserts: [], loads: [] };
   fe = await fakeFe(sql => trouble(sql) ?? answer(sql));
+  be = await fakeBeHttp((rows, { url, headers }) => {
+    if (url !== LOAD_PATH || headers.authorization !== `Basic ${btoa('root:')}`) return { status: 404 };
+    return troubleAtBe(rows) ?? loaded(rows, 'Success');
+  });
+  feHttp = await fakeFeHttp(({ url }) => troubleAtFe() ?? { location: `http://[fd00::2]:8040${url}` });
 });
 afterEach(async () => {
   vi.useRealTimers();
+  be.close();
+  feHttp.close();
   await fe.close();
 });
 
 function answer(sql: string): Answer {
-  if (sql.startsWith('CREATE TABLE')) rows ??= [];
-  if (sql.startsWith('DROP DATABASE')) rows = null;
+  const [, name = ''] = /write_check\.(\w+)/.exec(sql) ?? [];
+  if (sql.startsWith('CREATE TABLE')) tables = { [name]: [], ...tables };
+  if (sql.startsWith('DROP DATABASE')) tables = null;
   const [, written] = /^INSERT .* VALUES \((\d+)\)$/.exec(sql) ?? [];
-  if (written !== undefined) rows?.push(Number(written));
-  if (sql.startsWith('SHOW DATABASES')) return rows === null ? [] : [{ Database: 'starrocks_ha_write_check' }];
+  if (written !== undefined) tables?.[name]?.push(Number(written));
+  if (sql.startsWith('SHOW DATABASES')) return tables === null ? [] : [{ Database: 'starrocks_ha_write_check' }];
   const [, last] = /^SELECT COUNT\(DISTINCT id\) .* WHERE id <= (\d+)$/.exec(sql) ?? [];
-  return last === undefined ? 'ok' : [{ found: String(new Set(rows?.filter(row => row <= Number(last))).size) }];
+  if (last === undefined) return 'ok';
+  return [{ found: String(new Set(tables?.[name]?.filter(row => row <= Number(last))).size) }];
 }
 
-const access = () => ({
-  ...{ frontends: [{ address: '10.0.0.1', clock_skew_ms: 0, forward: () => fe.connect() }], query_port: 9030 },
-  ...{ user: 'root', password: null },
-});
+function loaded(rows: string, Status: string): HttpAnswer {
+  tables?.['loaded']?.push(Number(rows));
+  return { body: { Status, Message: 'OK' } };
+}
 
-/** Lets the writer write until the FE was asked for this row so often. */
-async function writes(row: number, times = 1): Promise<RowWriter> {
-  const writer = new RowWriter({ ...access(), replicas: 3 });
-  writer.begin();
-  const count = () => fe.statements.filter(sql => sql.endsWith(`VALUES (${row})`)).length;
-  while (count() < times) {
-    await vi.advanceTimersByTimeAsync(1000);
+function forward(host: string, port: number): ReturnType<typeof dial> {
+  const ports: Record<string, number> = {
+    '10.0.0.1 9030': fe.port,
+    '10.0.0.1 8030': feHttp.port,
+    'fd00::2 8040': be.port,
+  };
+  return dial(ports[`${host} ${port}`] ?? Number.NaN);
+}
+
+const access = {
+  frontends: [{ address: '10.0.0.1', clock_skew_ms: 0, forward }],
+  query_port: 9030,
+  user: 'root',
+  password: null,
+};
+
+/** Lets the writer send so many INSERTs. The first one comes a second before the first load. */
+async function writes(inserts: number, backends = 3): Promise<RowWriter> {
+  const measure = async (kind: string, send: () => Promise<unknown>) => {
+    const end = await send().then(() => null, reasonOf);
+    ends[kind as WriteKind].push(end);
+    return end;
+  };
+  const probes = { isAway: () => false, measure };
+  const writer = new RowWriter({ ...access, http_port: 8030, replicas: 3, backends, probes });
+  await writer.begin();
+  for (let sent = 2; sent <= inserts; sent += 1) {
+    vi.advanceTimersByTime(1000);
+    do await new Promise(resolve => setImmediate(resolve));
+    while (ends.inserts.length < sent || ends.loads.length < sent - 1);
     await new Promise(resolve => setImmediate(resolve));
   }
   return writer;
 }
 
-it('writes one row after the other, finds all of them at the end, and removes the table', async () => {
+/** Returns this answer the first time, and null after that. */
+function atFirst<T>(answer: T): () => T | null {
+  const left = [answer];
+  return () => left.pop() ?? null;
+}
+
+it('inserts and loads one row after the other, finds all of them at the end, and removes the tables', async () => {
   const writer = await writes(3);
-  expect(await writer.finish(5000)).toEqual({ written: 3, lost: 0 });
-  expect(rows).toBe(null);
-  expect(fe.statements.find(sql => sql.startsWith('CREATE TABLE'))).toContain('"replication_num" = "3"');
+  expect(tables).toEqual({ acknowledged: [1, 2, 3], loaded: [1, 2] });
+  expect(await writer.finish(5000)).toEqual({ written: 5, lost: 0 });
+  expect(tables).toBe(null);
 });
 
-it('writes a row again until it is acknowledged, though it may have arrived', async () => {
-  let isCut = true;
+it.each([
+  [3, 1],
+  [4, 2],
+  [30, 10],
+])('gives each of %i BEs a replica, in %i tablets', async (backends, buckets) => {
+  await (await writes(1, backends)).finish(5000);
+  const ending = `BUCKETS ${buckets} PROPERTIES ("replication_num" = "3")`;
+  expect(fe.statements.filter(sql => sql.endsWith(ending))).toHaveLength(2);
+});
+
+it('counts an INSERT that fails, and writes its row again, though it may have arrived', async () => {
+  const cut = atFirst('cut' as const);
   trouble = sql => {
-    if (!sql.endsWith('VALUES (2)') || !isCut) return null;
-    isCut = false;
-    answer(sql);
-    return 'cut';
+    const found = sql.endsWith('VALUES (2)') ? cut() : null;
+    if (found !== null) answer(sql);
+    return found;
   };
-  const writer = await writes(2, 2);
-  expect(await writer.finish(5000)).toEqual({ written: 2, lost: 0 });
+  const writer = await writes(3);
+  expect(ends.inserts).toEqual([null, expect.stringMatching(/^The connection to the FE ended/), null]);
+  expect(await writer.finish(5000)).toEqual({ written: 4, lost: 0 });
 });
 
-it('finds the row that was acknowledged and is gone, and leaves the table for people', async () => {
+it.each<[string, HttpAnswer, string]>([
+  [
+    'a BE',
+    { body: { Status: 'Fail', Message: 'Service is shutting down, please retry later!' } },
+    'Service is shutting down, please retry later!',
+  ],
+  ['a BE', 'cut', 'socket hang up'],
+  ['an FE', { body: { Status: 'FAILED', Message: 'No backend alive.' } }, 'No backend alive'],
+  ['an FE', { status: 401 }, 'The answer to the load has the HTTP status 401'],
+])('counts a load to which %s answers %j', async (node, refusal, why) => {
+  if (node === 'a BE') troubleAtBe = atFirst(refusal);
+  else troubleAtFe = atFirst(refusal);
   const writer = await writes(3);
-  await vi.waitFor(() => expect(rows).toEqual([1, 2, 3]));
-  rows = [1, 3];
-  expect(await writer.finish(100)).toEqual({ written: 3, lost: 1 });
-  expect(rows).toEqual([1, 3]);
+  expect(ends.loads).toEqual([why, null]);
+  expect(await writer.finish(5000)).toEqual({ written: 4, lost: 0 });
+});
+
+it('takes a load for acknowledged that StarRocks has committed and shows later', async () => {
+  troubleAtBe = rows => loaded(rows, 'Publish Timeout');
+  expect(await (await writes(2)).finish(5000)).toEqual({ written: 3, lost: 0 });
+});
+
+it('finds the rows that were acknowledged and are gone, and leaves the tables for people', async () => {
+  const writer = await writes(3);
+  tables = { acknowledged: [1, 3], loaded: [2] };
+  expect(await writer.finish(100)).toEqual({ written: 5, lost: 2 });
+  expect(tables).toEqual({ acknowledged: [1, 3], loaded: [2] });
 });
 
 it('takes no row for lost that nobody can read', async () => {
@@ -80,10 +161,10 @@ it('takes no row for lost that nobody can read', async () => {
 });
 
 it('removes what a killed run has left, and sends nothing but a question if there is nothing', async () => {
-  rows = [1, 2];
-  await removeLeftRows(access());
-  expect(rows).toBe(null);
+  tables = { acknowledged: [1, 2] };
+  await removeLeftRows(access);
+  expect(tables).toBe(null);
   const before = fe.statements.length;
-  await removeLeftRows(access());
+  await removeLeftRows(access);
   expect(fe.statements.slice(before)).toEqual(["SHOW DATABASES LIKE 'starrocks_ha_write_check'"]);
 });

@@ -63,9 +63,9 @@ async function deployAs(user: string, rights: Rights): Promise<void> {
     secrets: { 'aws.s3.access_key': 'a', 'aws.s3.secret_key': 'b' },
   });
   await sendRowStatement(sql, { kind: 'dropRows' }, user);
-  await sendRowStatement(sql, { kind: 'createRows', replicas: 1 }, user);
+  await sendRowStatement(sql, { kind: 'createRows', replicas: 1, backends: 1 }, user);
   await sendRowStatement(sql, { kind: 'writeRow', number: 1 }, user);
-  expect(await countRows(sql, 1)).toBe(1);
+  expect(await countRows(sql, 'inserts', 1)).toBe(1);
   await sendRowStatement(sql, { kind: 'dropRows' }, user);
 }
 

@@ -138,3 +138,54 @@ it('blames no FE while the runner itself was too busy to listen', () => {
   probes.meter.failed('read', A, { begin, end: probes.now });
   expect(probes.pass(1000).result).toMatchObject({ failed: {}, reads: none, writes: none });
 });
+
+/** Sends an INSERT that ends after so many milliseconds. */
+function insert(probes: Probes, ms: number, error: string | null = null): Probes {
+  const ends = probes.meter.sends('inserts', probes.now);
+  ends(error, probes.pass(ms).now);
+  return probes;
+}
+
+it('takes the time between two statements for no pause, and knows only the kinds that were sent', () => {
+  const probes = new Probes(A);
+  insert(insert(probes, 100).pass(5000), 900).pass(5000);
+  expect(probes.result.inserts).toEqual({ tried: 2, failed: 0, pauses: none });
+  expect(Object.keys(probes.result)).toEqual(['probes', 'failed', 'reads', 'writes', 'inserts']);
+});
+
+it('counts each statement that fails, in a pause from the first one until one is acknowledged, though all FEs answer', () => {
+  const probes = new Probes(A).pass(1000);
+  insert(probes, 100, 'Not connected to 10.0.0.2:8060').pass(900);
+  insert(probes, 5000, 'Tablet lost replicas').pass(1000);
+  insert(probes, 300).pass(5000);
+  expect(probes.result).toMatchObject({
+    inserts: { tried: 3, failed: 2, pauses: { count: 1, longest_seconds: 7.3 } },
+    last_error: 'Tablet lost replicas',
+    writes: none,
+  });
+});
+
+it('takes a statement that is slow, or still waits at the end, for a pause and no failure', () => {
+  const probes = insert(new Probes(A), 2000);
+  probes.meter.sends('inserts', probes.now);
+  expect(probes.pass(3000).result.inserts).toMatchObject({ failed: 0, pauses: { count: 2, longest_seconds: 3 } });
+});
+
+it('blames no statement for the time in which the runner was too busy to listen', () => {
+  const { meter, now } = new Probes(A).pass(1000);
+  meter.sends('loads', now)(null, now + 5000);
+  expect(meter.result(now + 5000).loads?.pauses).toEqual(none);
+});
+
+it('calls an FE away from its stop until it answers again', () => {
+  const probes = new Probes(A, B);
+  const away = () => [A, B].filter(fe => probes.meter.isAway(fe));
+  probes.meter.stops(A);
+  probes.pass(100).down.add(A);
+  expect(away()).toEqual([A]);
+  probes.meter.hasStopped(A);
+  probes.pass(100).down.clear();
+  expect(away()).toEqual([A]);
+  probes.pass(100);
+  expect(away()).toEqual([]);
+});

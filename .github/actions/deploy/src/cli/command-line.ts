@@ -135,7 +135,7 @@ function machineCommand(verb: Verb): Command {
     command
       .option(...DRY_RUN)
       .option(...YES)
-      .option('--check-writes', 'write a row a second while nodes restart, and check at the end that none is lost')
+      .option('--check-writes', 'insert and load rows while nodes restart; count failures, and check that none is lost')
       .option(...timeouts('lock=60,fe_ready=900'))
       .option(
         '--service <name>',

@@ -1,16 +1,20 @@
 import type { Sql } from '../starrocks/client.ts';
 import type { Ask } from '../starrocks/cluster-state.ts';
 import type { Gate } from '../starrocks/live-cluster.ts';
-import { type Account, aboutPassword, login, type SqlAccess } from '../starrocks/login.ts';
-import { ANSWERED_BY_ANY, ANSWERED_BY_LEADER, FORWARD_TO_LEADER } from '../starrocks/probe-statements.ts';
-import { type Interruption, InterruptionMeter, type Kind } from '../verify/interruption.ts';
+import { aboutPassword, login, type SqlAccess } from '../starrocks/login.ts';
+import {
+  ANSWERED_BY_ANY,
+  ANSWERED_BY_BACKEND,
+  ANSWERED_BY_LEADER,
+  FORWARD_TO_LEADER,
+} from '../starrocks/probe-statements.ts';
+import { type Interruption, InterruptionMeter, type Kind, type StatementKind } from '../verify/interruption.ts';
 import { type Operation, stoppedBy } from '../world/operation.ts';
 import { isTool } from '../world/place.ts';
+import { type ClientAccess, ClientSession, STATEMENT_EACH_MS } from './client-session.ts';
 import type { Fleet } from './contract.ts';
 
-interface ProbesOptions extends Account {
-  readonly frontends: readonly Ask[];
-  readonly query_port: number;
+interface ProbesOptions extends ClientAccess {
   /** Address of the FE that leads now. */
   readonly leader: string;
   /** A new client tries them in this order. */
@@ -31,6 +35,8 @@ const CONNECT_MS = 500;
 export class ClientProbes {
   readonly #leader: string;
   readonly #clients: readonly ProbeClient[];
+  readonly #reader: ClientSession;
+  #reading: Promise<unknown> | null = null;
   #meter: InterruptionMeter | null = null;
   readonly #options: ProbesOptions;
   #timers: readonly NodeJS.Timeout[] = [];
@@ -41,6 +47,7 @@ export class ClientProbes {
     this.#options = options;
     const kinds = ['read', 'write'] as const;
     this.#clients = options.frontends.flatMap(fe => kinds.map(kind => new ProbeClient(kind, fe, options)));
+    this.#reader = new ClientSession(options, fe => this.isAway(fe));
   }
 
   /** Returns the same fleet. The probes learn from it which FEs are stopped on purpose, and who leads. */
@@ -60,11 +67,25 @@ export class ClientProbes {
     };
   }
 
+  /** Returns true from the moment when the run stops this FE until it has answered a probe again. */
+  isAway(fe: string): boolean {
+    return this.#result === null && this.#meter?.isAway(fe) === true;
+  }
+
+  /** Sends a statement of a client once, and counts it if the probes have begun. @returns why it failed; null if it did not */
+  async measure(kind: StatementKind, send: () => Promise<unknown>): Promise<string | null> {
+    const ends = this.#meter?.sends(kind, performance.now());
+    const error = await send().then(() => null, reasonOf);
+    ends?.(error, performance.now());
+    return error;
+  }
+
   /** Ends the probes. @returns what they have found; null if this run stopped and started no node */
   end(): Interruption | null {
     for (const timer of this.#timers) clearInterval(timer);
     this.#result ??= this.#meter?.result(performance.now()) ?? null;
     for (const client of this.#clients) client.close();
+    this.#reader.close();
     return this.#result;
   }
 
@@ -94,8 +115,16 @@ export class ClientProbes {
     }, pause).unref();
     const { proxies } = this.#options;
     const connect = proxies.length === 0 ? [] : [setInterval(() => void this.#connect(meter), CONNECT_MS).unref()];
-    this.#timers = [ask, ...connect];
+    this.#timers = [ask, setInterval(() => this.#read(), STATEMENT_EACH_MS).unref(), ...connect];
+    this.#read();
     return meter;
+  }
+
+  #read(): void {
+    const read = () => this.#reader.ask(sql => sql.query(ANSWERED_BY_BACKEND));
+    this.#reading ??= this.measure('be_reads', read).finally(() => {
+      this.#reading = null;
+    });
   }
 
   async #connect(meter: InterruptionMeter): Promise<void> {
@@ -115,6 +144,13 @@ export class ClientProbes {
     else meter.failed(client.kind, client.fe, { begin, end });
   }
 }
+
+/** Returns the first line of an error as a clause. */
+export const reasonOf = (error: unknown): string =>
+  (error instanceof Error ? error.message : String(error))
+    .trim()
+    .replace(/\s*[\r\n].*/s, '')
+    .replace(/\.$/, '');
 
 /** Connects, asks and leaves, as a client does that knows all these ways. */
 async function isServed({ proxies, user, password }: ProbesOptions): Promise<boolean> {

@@ -1,6 +1,6 @@
 import { type Problem, problem } from '../error.ts';
 import { accountOf } from '../starrocks/login.ts';
-import { ROWS_TABLE } from '../starrocks/row-statements.ts';
+import { tableOf, WRITE_KINDS } from '../starrocks/row-statements.ts';
 import { type Step, stoppedNodes } from '../world/step.ts';
 import type { World } from '../world/world.ts';
 import { ClientProbes } from './client-probes.ts';
@@ -44,8 +44,14 @@ export function playClients(options: RunOptions, machines: Machines, clients: Cl
       void removeLeftRows(access);
       return false;
     }
-    // While a BE is down, StarRocks may refuse to create the table.
-    const rows = new RowWriter({ ...access, replicas: cluster.default_replication_num });
+    // While a BE is down, StarRocks may refuse to create the tables.
+    const rows = new RowWriter({
+      ...access,
+      http_port: cluster.fe_ports.http_port,
+      replicas: cluster.default_replication_num,
+      backends: cluster.hosts.flatMap(host => host.be).length,
+      probes,
+    });
     clients.rows = rows;
     await Grace.of(options.signal).within(GRACE_MS.observe, rows.begin());
     return true;
@@ -82,5 +88,5 @@ const rowsLost = (lost: number, written: number): Problem =>
   problem({
     code: 'E_ROWS_LOST',
     message: `${lost} of ${written} rows are gone that StarRocks acknowledged while this run changed nodes.`,
-    hint: `Check your own tables for lost rows before you go on. The ids that are left are in ${ROWS_TABLE}, until the next run that changes a node.`,
+    hint: `Check your own tables for lost rows before you go on. The ids that are left are in ${WRITE_KINDS.map(tableOf).join(' and ')}, until the next run that changes a node.`,
   });

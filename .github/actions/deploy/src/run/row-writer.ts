@@ -1,41 +1,51 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Sql } from '../starrocks/client.ts';
-import type { Ask } from '../starrocks/cluster-state.ts';
-import { type Account, login } from '../starrocks/login.ts';
-import { countRows, hasRows, sendRowStatement } from '../starrocks/row-statements.ts';
+import {
+  countRows,
+  DATABASE,
+  hasRows,
+  ROW_TABLES,
+  type RowLayout,
+  sendRowStatement,
+  WRITE_KINDS,
+  type WriteKind,
+} from '../starrocks/row-statements.ts';
+import { streamLoad } from '../starrocks/stream-load.ts';
 import type { WrittenRows } from '../verify/interruption.ts';
+import { type ClientProbes, reasonOf } from './client-probes.ts';
+import {
+  type ClientAccess,
+  ClientSession,
+  FrontendChoice,
+  STATEMENT_EACH_MS,
+  STATEMENT_LIMIT_MS,
+} from './client-session.ts';
 
-interface Access extends Account {
-  readonly frontends: readonly Ask[];
-  readonly query_port: number;
+interface WriterOptions extends ClientAccess, RowLayout {
+  readonly http_port: number;
+  /** They count each write, and each one that fails. */
+  readonly probes: Pick<ClientProbes, 'isAway' | 'measure'>;
 }
-
-interface WriterOptions extends Access {
-  /** Number of replicas that the table gets. */
-  readonly replicas: number;
-}
-
-/** Each row is a load of its own, and StarRocks wants no more than one a second from a client. */
-const PAUSE_MS = 1000;
-const ANSWER_MS = 10_000;
 
 /**
- * Writes one row after the other while a run changes nodes, and reads them back at the end. Writes the same row again until
- * StarRocks acknowledges it, so at the end all of them must be there.
+ * Writes one row after the other while a run changes nodes, by INSERT and by Stream Load, and reads them back at the end.
+ * A row that failed keeps its number for the next write, so at the end all numbers must be there.
  */
 export class RowWriter {
   readonly #options: WriterOptions;
+  readonly #session: ClientSession;
+  readonly #loadsAt: FrontendChoice;
+  readonly #acknowledged: Record<WriteKind, number> = { inserts: 0, loads: 0 };
+  readonly #running = new Map<WriteKind, Promise<void>>();
   #timer: NodeJS.Timeout | undefined;
-  #sql: Sql | null = null;
-  /** Number of the FE to ask. It grows after each failure. */
-  #turn = 0;
-  #isReady = false;
-  #acknowledged = 0;
+  #hasTables = false;
   #failure = 'there was no time for it';
-  #step: Promise<void> | null = null;
 
   constructor(options: WriterOptions) {
+    const isAway = (fe: string): boolean => options.probes.isAway(fe);
     this.#options = options;
+    this.#session = new ClientSession(options, isAway);
+    this.#loadsAt = new FrontendChoice(options.frontends, isAway);
   }
 
   /** Why the last attempt failed, as a clause. */
@@ -45,91 +55,97 @@ export class RowWriter {
 
   /** Returns once the first row is there, or could not be written. */
   begin(): Promise<void> {
-    this.#timer = setInterval(() => void this.#next(), PAUSE_MS).unref();
-    return this.#next();
+    this.#timer = setInterval(() => {
+      for (const kind of WRITE_KINDS) void this.#next(kind);
+    }, STATEMENT_EACH_MS).unref();
+    return this.#next('inserts');
   }
 
-  #next(): Promise<void> {
-    this.#step ??= this.#write().finally(() => {
-      this.#step = null;
+  #next(kind: WriteKind): Promise<void> {
+    const write = this.#running.get(kind) ?? this.#write(kind).finally(() => this.#running.delete(kind));
+    this.#running.set(kind, write);
+    return write;
+  }
+
+  async #write(kind: WriteKind): Promise<void> {
+    if (!this.#hasTables && kind === 'inserts') await this.#ask(sql => this.#makeTables(sql));
+    if (!this.#hasTables) return;
+    const number = this.#acknowledged[kind] + 1;
+    const failure = await this.#options.probes.measure(kind, () =>
+      kind === 'inserts' ? this.#insert(number) : this.#load(number),
+    );
+    if (failure === null) this.#acknowledged[kind] = number;
+    else this.#failure = failure;
+  }
+
+  async #makeTables(sql: Sql): Promise<void> {
+    const { user, replicas, backends } = this.#options;
+    // A run that was killed has left its own.
+    await sendRowStatement(sql, { kind: 'dropRows' }, user);
+    await sendRowStatement(sql, { kind: 'createRows', replicas, backends }, user);
+    this.#hasTables = true;
+  }
+
+  #insert(number: number): Promise<void> {
+    return this.#session.ask(sql => sendRowStatement(sql, { kind: 'writeRow', number }, this.#options.user));
+  }
+
+  /** The way to the BE leads through the machine of the FE, which reaches every BE. */
+  async #load(number: number): Promise<void> {
+    const { http_port: port, user, password } = this.#options;
+    const { forward, ...fe } = await this.#loadsAt.open(async ({ address: host, forward }) => {
+      return { host, port, stream: await forward(host, port), forward };
     });
-    return this.#step;
-  }
-
-  async #write(): Promise<void> {
-    const { user, replicas } = this.#options;
-    await this.#ask(async sql => {
-      if (!this.#isReady) {
-        // A run that was killed has left its own.
-        await sendRowStatement(sql, { kind: 'dropRows' }, user);
-        await sendRowStatement(sql, { kind: 'createRows', replicas }, user);
-        this.#isReady = true;
-      }
-      await sendRowStatement(sql, { kind: 'writeRow', number: this.#acknowledged + 1 }, user);
-      this.#acknowledged += 1;
+    const signal = AbortSignal.timeout(STATEMENT_LIMIT_MS);
+    const load = { database: DATABASE, table: ROW_TABLES.loads, rows: `${number}\n`, user, password, signal };
+    await streamLoad(fe, forward, load).catch(error => {
+      this.#loadsAt.leave();
+      throw signal.aborted ? new Error(`The load got no answer within ${STATEMENT_LIMIT_MS / 1000} s`) : error;
     });
   }
 
   /**
-   * Ends the writing, counts the rows and removes them. If some are missing, the table stays for people to look at.
+   * Ends the writing, counts the rows and removes them. If some are missing, the tables stay for people to look at.
    * @param limitMs how long to wait for rows that are missing, because StarRocks may show an acknowledged load some seconds
    * later
    */
   async finish(limitMs: number): Promise<WrittenRows> {
     clearInterval(this.#timer);
-    await this.#step;
-    const written = this.#acknowledged;
+    await Promise.all(this.#running.values());
+    const written = this.#acknowledged.inserts + this.#acknowledged.loads;
     const end = performance.now() + limitMs;
     let found: number | null = written === 0 ? 0 : null;
     while (found !== written && performance.now() < end) {
-      found = (await this.#ask(sql => countRows(sql, written))) ?? found;
-      if (found !== written) await sleep(PAUSE_MS, undefined, { ref: false });
+      found = (await this.#ask(sql => this.#count(sql))) ?? found;
+      if (found !== written) await sleep(STATEMENT_EACH_MS, undefined, { ref: false });
     }
     if (found === written) await this.#ask(sql => sendRowStatement(sql, { kind: 'dropRows' }, this.#options.user));
-    this.#sql?.close();
+    this.#session.close();
     return { written, lost: found === null ? null : written - found };
   }
 
-  async #logIn(): Promise<Sql> {
-    const { frontends } = this.#options;
-    const fe = frontends[this.#turn % frontends.length];
-    if (fe === undefined) throw new Error('no FE was reached');
-    return logInTo(fe, this.#options);
+  async #count(sql: Sql): Promise<number> {
+    let found = 0;
+    for (const kind of WRITE_KINDS) found += await countRows(sql, kind, this.#acknowledged[kind]);
+    return found;
   }
 
   /** @returns null if that failed */
-  async #ask<T>(work: (sql: Sql) => Promise<T>): Promise<T | null> {
-    try {
-      this.#sql ??= await this.#logIn();
-      return await work(this.#sql);
-    } catch (error) {
-      this.#failure = (error instanceof Error ? error.message : String(error)).trim().replace(/\.$/, '');
-      this.#sql?.close();
-      this.#sql = null;
-      this.#turn += 1;
+  #ask<T>(work: (sql: Sql) => Promise<T>): Promise<T | null> {
+    return this.#session.ask(work).catch(error => {
+      this.#failure = reasonOf(error);
       return null;
-    }
+    });
   }
-}
-
-async function logInTo({ address, forward }: Ask, { query_port, user, password }: Access): Promise<Sql> {
-  const connect = () => forward(address, query_port);
-  return (await login({ connect, user, password, timeoutMs: ANSWER_MS })).sql;
 }
 
 /** Removes the rows that a killed run has left, if there are any. If this fails, the next run tries it again. */
-export async function removeLeftRows(access: Access): Promise<void> {
-  for (const fe of access.frontends) {
-    try {
-      const sql = await logInTo(fe, access);
-      try {
-        if (await hasRows(sql)) await sendRowStatement(sql, { kind: 'dropRows' }, access.user);
-        return;
-      } finally {
-        sql.close();
-      }
-    } catch {
-      // The next FE may answer.
-    }
-  }
+export async function removeLeftRows(access: ClientAccess): Promise<void> {
+  const session = new ClientSession(access, () => false);
+  await session
+    .ask(async sql => {
+      if (await hasRows(sql)) await sendRowStatement(sql, { kind: 'dropRows' }, access.user);
+    })
+    .catch(() => undefined);
+  session.close();
 }

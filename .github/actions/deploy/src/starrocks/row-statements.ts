@@ -3,28 +3,47 @@ import type { Sql } from './client.ts';
 
 /** Belongs to this program alone. */
 export const DATABASE = 'starrocks_ha_write_check';
-/** Where a run writes its rows, for people who look for a lost one. */
-export const ROWS_TABLE = `${DATABASE}.acknowledged`;
+
+export const WRITE_KINDS = ['inserts', 'loads'] as const;
+export type WriteKind = (typeof WRITE_KINDS)[number];
+
+export const ROW_TABLES: Readonly<Record<WriteKind, string>> = { inserts: 'acknowledged', loads: 'loaded' };
+
+/** Where a run writes these rows, also for people who look for a lost one. */
+export const tableOf = (kind: WriteKind): string => `${DATABASE}.${ROW_TABLES[kind]}`;
+
+export interface RowLayout {
+  readonly replicas: number;
+  /** Number of BEs. A write needs each BE that has a tablet of its table, so the tables get enough tablets for all. */
+  readonly backends: number;
+}
 
 /** Statements about the database in which a run writes rows, to see that none gets lost. No plan holds them. */
 type RowStatement =
-  | { readonly kind: 'createRows'; readonly replicas: number }
+  | ({ readonly kind: 'createRows' } & RowLayout)
   | { readonly kind: 'writeRow'; readonly number: number }
   | { readonly kind: 'dropRows' };
 
 function textsOf(statement: RowStatement, user: string): string[] {
   switch (statement.kind) {
-    case 'createRows':
+    case 'createRows': {
+      const buckets = Math.max(1, Math.ceil(statement.backends / statement.replicas));
       return [
         ...(user === ROOT ? [`CREATE DATABASE IF NOT EXISTS ${DATABASE}`] : []),
-        `CREATE TABLE IF NOT EXISTS ${ROWS_TABLE} (id BIGINT NOT NULL) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 1 PROPERTIES ("replication_num" = "${statement.replicas}")`,
+        ...WRITE_KINDS.map(
+          kind =>
+            `CREATE TABLE IF NOT EXISTS ${tableOf(kind)} (id BIGINT NOT NULL) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS ${buckets} PROPERTIES ("replication_num" = "${statement.replicas}")`,
+        ),
       ];
+    }
     case 'writeRow':
-      return [`INSERT INTO ${ROWS_TABLE} VALUES (${statement.number})`];
+      return [`INSERT INTO ${tableOf('inserts')} VALUES (${statement.number})`];
     case 'dropRows':
       // Without FORCE, its tablets would stay for a day, and no BE that has one could be drained. The rights of other
       // users than root would go with the database.
-      return [user === ROOT ? `DROP DATABASE IF EXISTS ${DATABASE} FORCE` : `DROP TABLE IF EXISTS ${ROWS_TABLE} FORCE`];
+      return user === ROOT
+        ? [`DROP DATABASE IF EXISTS ${DATABASE} FORCE`]
+        : WRITE_KINDS.map(kind => `DROP TABLE IF EXISTS ${tableOf(kind)} FORCE`);
   }
 }
 
@@ -38,7 +57,7 @@ export const hasRows = async (sql: Sql): Promise<boolean> =>
   (await sql.query(`SHOW DATABASES LIKE '${DATABASE}'`)).length > 0;
 
 /** Counts the rows from 1 to `last` that are there, each once. @throws SqlFailure */
-export async function countRows(sql: Sql, last: number): Promise<number> {
-  const [row] = await sql.query(`SELECT COUNT(DISTINCT id) AS found FROM ${ROWS_TABLE} WHERE id <= ${last}`);
+export async function countRows(sql: Sql, kind: WriteKind, last: number): Promise<number> {
+  const [row] = await sql.query(`SELECT COUNT(DISTINCT id) AS found FROM ${tableOf(kind)} WHERE id <= ${last}`);
   return Number(row?.['found']);
 }

@@ -1,5 +1,12 @@
-/** Failures and gaps that probes of every FE met while a run changed nodes. */
-export interface Interruption {
+/** Reads that a BE runs, INSERTs, and Stream Loads. */
+export const STATEMENT_KINDS = ['be_reads', 'inserts', 'loads'] as const;
+export type StatementKind = (typeof STATEMENT_KINDS)[number];
+
+/**
+ * Failures and gaps that probes met while a run changed nodes. A kind of statement is absent if none was sent, as in all
+ * records of releases before 0.4.0.
+ */
+export interface Interruption extends Readonly<Partial<Record<StatementKind, Statements>>> {
   /** Queries that were sent to FEs which should have answered. */
   readonly probes: number;
   /** Probes that failed, by FE. Probes of an FE that the run itself had stopped are not counted at all. */
@@ -12,6 +19,16 @@ export interface Interruption {
   readonly connections?: Connections;
   /** Absent unless the run was asked to check writes. */
   readonly rows?: WrittenRows;
+  /** Why the last of the failed statements failed, as a clause; absent if none did. */
+  readonly last_error?: string;
+}
+
+/** Statements of one kind that a client sent one after the other. */
+export interface Statements {
+  readonly tried: number;
+  readonly failed: number;
+  /** Times from sending a statement until StarRocks acknowledged it or a later one. */
+  readonly pauses: Gaps;
 }
 
 /** Clients that connected, asked one question and left. */
@@ -67,10 +84,14 @@ export class InterruptionMeter {
   #probes = 0;
   #connections: Connections | null = null;
   readonly #silence: Readonly<Record<Kind, Silence>>;
+  readonly #statements = new Map<StatementKind, StatementCount>();
+  #lastError: string | null = null;
   readonly #failed = new Map<string, number>();
   /** FEs that have answered and were not stopped since. */
   readonly #expected = new Set<string>();
   readonly #stopping = new Set<string>();
+  /** FEs that the run has ever stopped. */
+  readonly #stopped = new Set<string>();
 
   constructor(now: number, leader: string) {
     this.#now = now;
@@ -85,6 +106,7 @@ export class InterruptionMeter {
     if (rest <= BUSY_MS) return;
     this.#lastBusy = now;
     for (const silence of Object.values(this.#silence)) silence.leaveOut(rest);
+    for (const { silence } of this.#statements.values()) silence.leaveOut(rest);
   }
 
   answered(kind: Kind, fe: string, now: number): void {
@@ -104,6 +126,21 @@ export class InterruptionMeter {
     this.#failed.set(fe, (this.#failed.get(fe) ?? 0) + 1);
   }
 
+  /** A client sends a statement. Returns the function that takes its end: why it failed, or null. */
+  sends(kind: StatementKind, begin: number): (error: string | null, end: number) => void {
+    this.tick(begin);
+    const count = this.#statements.get(kind) ?? { tried: 0, failed: 0, silence: new Silence(begin) };
+    this.#statements.set(kind, count);
+    count.silence.resume(begin);
+    return (error, end) => {
+      this.tick(end);
+      count.tried += 1;
+      if (error === null) return count.silence.rest(end);
+      count.failed += 1;
+      this.#lastError = error;
+    };
+  }
+
   /** Counts a new connection through the proxies. They count from the first one on that is answered. */
   connected(isAnswered: boolean, { begin, end }: Span): void {
     this.tick(end);
@@ -115,6 +152,7 @@ export class InterruptionMeter {
   /** The run begins an operation that stops this FE, which is not expected to answer until it has done so again. */
   stops(fe: string): void {
     this.#stopping.add(fe);
+    this.#stopped.add(fe);
     this.#expected.delete(fe);
   }
 
@@ -127,6 +165,11 @@ export class InterruptionMeter {
     return this.#stopping.has(fe);
   }
 
+  /** Returns true from the moment when the run stops this FE until it has answered again. */
+  isAway(fe: string): boolean {
+    return this.#stopped.has(fe) && !this.#expected.has(fe);
+  }
+
   /** Notes who leads, as often as anybody learns it. */
   leads(host: string, now: number): void {
     const { host: from, seen: begin } = this.#leader;
@@ -136,17 +179,23 @@ export class InterruptionMeter {
 
   result(now: number): Interruption {
     this.tick(now);
+    const statements = [...this.#statements].map(([kind, { tried, failed, silence }]): [StatementKind, Statements] => [
+      kind,
+      { tried, failed, pauses: this.#gaps(silence, now) },
+    ]);
     return {
       probes: this.#probes,
       failed: Object.fromEntries(this.#failed),
-      reads: this.#gaps('read', now),
-      writes: this.#gaps('write', now),
+      reads: this.#gaps(this.#silence.read, now),
+      writes: this.#gaps(this.#silence.write, now),
+      ...Object.fromEntries(statements),
+      ...(this.#lastError !== null && { last_error: this.#lastError }),
       ...(this.#connections !== null && { connections: this.#connections }),
     };
   }
 
-  #gaps(kind: Kind, now: number): Gaps {
-    const { count, longest } = this.#silence[kind].gaps(now);
+  #gaps(silence: Silence, now: number): Gaps {
+    const { count, longest } = silence.gaps(now);
     if (longest === null) return { count, longest_seconds: 0, leader: null };
     const move = this.#moves.find(({ begin, end }) => begin < longest.end && end > longest.begin);
     return {
@@ -157,6 +206,12 @@ export class InterruptionMeter {
   }
 }
 
+interface StatementCount {
+  tried: number;
+  failed: number;
+  readonly silence: Silence;
+}
+
 interface Found {
   readonly count: number;
   readonly longest: Span | null;
@@ -165,7 +220,10 @@ interface Found {
 /** The time since the last answer, and the gaps before it. */
 class Silence {
   #begin: number;
-  /** False until the first probe has come back: until then nobody knows whether FEs or the way to them are slow. */
+  /**
+   * False while nobody waits for an answer, and until the first probe has come back: until then nobody knows whether FEs or
+   * the way to them are slow.
+   */
   #isCertain = false;
   #found: Found = { count: 0, longest: null };
 
@@ -177,6 +235,17 @@ class Silence {
     this.#found = this.gaps(now);
     this.#begin = now;
     this.#isCertain = true;
+  }
+
+  /** Ends it, and begins no other before `resume`. */
+  rest(now: number): void {
+    this.end(now);
+    this.#isCertain = false;
+  }
+
+  /** Begins one, unless one lasts already. */
+  resume(now: number): void {
+    if (!this.#isCertain) this.end(now);
   }
 
   confirm(): void {

@@ -1,0 +1,74 @@
+import { once } from 'node:events';
+import { type IncomingMessage, request } from 'node:http';
+import type { Duplex } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import type { Account } from './login.ts';
+
+interface Load extends Account {
+  readonly database: string;
+  readonly table: string;
+  /** Lines of CSV. */
+  readonly rows: string;
+  /** Ends the load, at the FE or at the BE. */
+  readonly signal: AbortSignal;
+}
+
+/** An open stream to the HTTP port of a node. */
+export interface HttpWay {
+  readonly host: string;
+  readonly port: number;
+  readonly stream: Duplex;
+}
+
+/** With the second, the rows are committed, and become visible later. */
+const ACKNOWLEDGED: readonly unknown[] = ['Success', 'Publish Timeout'];
+
+/**
+ * Sends a Stream Load as a client does: to an FE, and then to the BE that the FE names. Closes both streams.
+ * @param forward opens a stream to that BE
+ * @throws unless StarRocks acknowledges the rows, in its own words if it has any
+ */
+export async function streamLoad(
+  fe: HttpWay,
+  forward: (host: string, port: number) => Promise<Duplex>,
+  load: Load,
+): Promise<void> {
+  let answer = await put(fe, load);
+  if (answer.location !== undefined) {
+    const url = new URL(answer.location);
+    const [host, port] = [url.hostname.replace(/^\[|\]$/g, ''), Number(url.port || 80)];
+    answer = await put({ host, port, stream: await forward(host, port) }, load);
+  }
+  const { Status, Message = `The answer to the load has the HTTP status ${answer.status}` } = fieldsOf(answer.body);
+  if (!ACKNOWLEDGED.includes(Status)) throw new Error(String(Message));
+}
+
+async function put({ host, port, stream }: HttpWay, { database, table, rows, user, password, signal }: Load) {
+  const sent = request({
+    host,
+    port,
+    method: 'PUT',
+    path: `/api/${database}/${table}/_stream_load`,
+    auth: `${user}:${password ?? ''}`,
+    // An FE refuses a load without the first, and never asks for the rows.
+    headers: { expect: '100-continue', 'content-length': Buffer.byteLength(rows) },
+    createConnection: () => stream,
+    signal,
+  });
+  // An error after the answer would end the process.
+  sent.on('continue', () => sent.end(rows)).on('error', () => undefined);
+  try {
+    const [response] = (await once(sent, 'response')) as [IncomingMessage];
+    return { status: response.statusCode, location: response.headers.location, body: await text(response) };
+  } finally {
+    stream.destroy();
+  }
+}
+
+function fieldsOf(body: string): { readonly Status?: unknown; readonly Message?: unknown } {
+  try {
+    return JSON.parse(body) ?? {};
+  } catch {
+    return {};
+  }
+}
