@@ -8,6 +8,7 @@ import type { FrontendProcess } from './frontend-process.ts';
 import { isExiting } from './graceful-exit.ts';
 import { STARMGR } from './metadata.ts';
 import { feMetrics } from './metrics.ts';
+import { setConfig } from './set-config.ts';
 import { reachFrontends } from './silence.ts';
 import { coordinator, mayLogIn } from './stream-load.ts';
 
@@ -52,6 +53,8 @@ function reply(fe: FrontendProcess, request: IncomingMessage, metrics: () => str
       return isExiting() ? { status: 500, type: 'text/plain', body: '' } : health(fe);
     case '/api/show_meta_info':
       return highAvailability(fe);
+    case '/api/_set_config':
+      return setConfig(fe, url, request.headers.authorization);
     case '/metrics':
       return { status: 200, type: 'text/plain', body: metrics() };
     case '/role':

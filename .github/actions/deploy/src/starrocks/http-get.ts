@@ -5,6 +5,8 @@ interface Place {
   readonly host: string;
   readonly port: number;
   readonly path: string;
+  /** `user:password` */
+  readonly auth?: string;
 }
 
 /** Sends a GET over an open stream. Rejects if the answer breaks off or is longer than `limit` characters. */
