@@ -137,8 +137,16 @@ function connections(cluster: Cluster): string {
   const proxy = firstProxy(cluster);
   const load =
     proxy === undefined
-      ? { way: 'the FE redirects to a BE, so the client must reach both', curl: 'curl --location-trusted', at: hostPort(first, http_port) }
-      : { way: 'HAProxy passes it on to a BE', curl: 'curl', at: hostPort(proxy.address ?? proxy.hosts[0] ?? first, proxy.http_port) };
+      ? {
+          way: 'the FE redirects to a BE, so the client must reach both',
+          curl: 'curl --location-trusted',
+          at: hostPort(first, http_port),
+        }
+      : {
+          way: 'HAProxy passes it on to a BE',
+          curl: 'curl',
+          at: hostPort(proxy.address ?? proxy.hosts[0] ?? first, proxy.http_port),
+        };
   return `${where}
 
 MySQL client:
@@ -194,7 +202,11 @@ function portsToOpen(cluster: Cluster): string {
     ['from', 'to', 'TCP ports'],
     [
       ['clients', fe, `${query_port} (MySQL), ${http_port} (HTTP)`],
-      [`clients that load${firstProxy(cluster) === undefined ? '' : ' without HAProxy'}`, be, `${of('be_http_port')} (stream load is redirected there)`],
+      [
+        `clients that load${firstProxy(cluster) === undefined ? '' : ' without HAProxy'}`,
+        be,
+        `${of('be_http_port')} (stream load is redirected there)`,
+      ],
       ...confPorts(fes.flatMap(host => host.fe ?? [])).map(text => ['clients', fe, text]),
       ...confPorts(bes.flatMap(host => host.be)).map(text => ['clients', be, text]),
       [fe, fe, [edit_log_port, http_port, rpc_port, query_port].concat(meta).join(', ')],
