@@ -5,6 +5,7 @@ import { violations } from '#deploy/prove/invariants.ts';
 import { stateKey } from '#deploy/prove/state-key.ts';
 import { changed } from '#deploy/verify/changed.ts';
 import { afterHeartbeats } from '#deploy/world/after-heartbeats.ts';
+import { blacklistedIds } from '#deploy/world/blacklists.ts';
 import { convergeAll } from '#deploy/world/situation.ts';
 import { stepTitle } from '#deploy/world/step.ts';
 import { nodeKey, type World } from '#deploy/world/world.ts';
@@ -59,7 +60,10 @@ export function judged(recipe: Recipe): Verdict {
   const story: Met = { triple: met, waves, codes, draining };
   const situations = Object.entries(SITUATIONS).flatMap(([name, is]) => (is(story) ? [name] : []));
   const refused = open && !draining ? new Set(['it waits']) : codes;
-  const meant = [...refused].every(code => DELIBERATE.has(code));
+  // Only the person who has blacklisted a node knows whether the cluster can do without another one.
+  const isKeptOut =
+    [...recipe.before, ...recipe.after].some(({ kind }) => kind === 'blacklisted') && blacklistedIds(end).size > 0;
+  const meant = [...refused].every(code => DELIBERATE.has(code) || (code === 'E_GATE' && isKeptOut));
   const nodes = desired.hosts.reduce((sum, host) => sum + host.be.length + Number(host.fe !== null), 0);
   const search = refused.size > 0 && !meant && nodes <= MOST_NODES;
   const complaint =

@@ -1,7 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { Operation } from '../world/operation.ts';
 import { identityOf, type Place, placesOf } from '../world/place.ts';
-import { type BackendRow, isAt, machineAt, type World } from '../world/world.ts';
+import { type BackendRow, containerAt, isAt, machineAt, nodeKey, type World } from '../world/world.ts';
 
 interface Listed {
   readonly place: Place;
@@ -25,10 +25,14 @@ function* backendsOf(desired: ClusterJson, world: World, host: string | null = n
   }
 }
 
-const entriesFor = ({ blacklists = {} }: World, row: BackendRow) =>
-  Object.entries(blacklists).flatMap(([frontend, list]) =>
-    (list.known ? list.value : []).filter(({ id }) => id === row.id).map(({ automatic }) => ({ frontend, automatic })),
-  );
+/** The list of an FE ends with its process. */
+const entriesFor = ({ blacklists = {}, hosts }: World, row: BackendRow) =>
+  Object.entries(blacklists).flatMap(([frontend, list]) => {
+    const container = containerAt(hosts, nodeKey(frontend, 'starrocks-fe'));
+    const hasEnded = machineAt(hosts, frontend) !== undefined && container?.state !== 'running';
+    const entries = list.known && !hasEnded ? list.value.filter(({ id }) => id === row.id) : [];
+    return entries.map(({ automatic }) => ({ frontend, automatic }));
+  });
 
 export const isBlacklisted = (world: World, row: BackendRow): boolean => entriesFor(world, row).length > 0;
 

@@ -2,9 +2,11 @@ import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import {
   type BackendRow,
   type BlacklistEntry,
+  containerAt,
   doesAnswer,
   type HostWorld,
   known,
+  machineAt,
   nodeKey,
   type World,
 } from './world.ts';
@@ -45,16 +47,17 @@ export function blacklistings(world: World, node: Backend): Blacklisting[] {
   const noted = notedFrontends(node);
   return [...new Set([...Object.keys(world.blacklists ?? {}), ...noted])].flatMap((frontend): Blacklisting[] => {
     const list = blacklistOf(world, frontend);
-    if (list === null) return noted.includes(frontend) && mayServe(world, frontend) ? [{ frontend, by: 'run' }] : [];
+    if (list === null) return noted.includes(frontend) && mayRun(world, frontend) ? [{ frontend, by: 'run' }] : [];
     const entry = list.find(({ id }) => id === row.id);
     if (entry === undefined) return [];
     return [{ frontend, by: entry.automatic ? 'starrocks' : noted.includes(frontend) ? 'run' : 'person' }];
   });
 }
 
-function mayServe({ cluster, answers }: World, frontend: string): boolean {
-  const answer = answers[nodeKey(frontend, 'starrocks-fe')];
-  if (answer?.known === true) return answer.value;
+/** Whether the process of an FE may still run. One that does not answer keeps its list all the same. */
+function mayRun({ cluster, hosts }: World, frontend: string): boolean {
+  if (machineAt(hosts, frontend) !== undefined)
+    return containerAt(hosts, nodeKey(frontend, 'starrocks-fe'))?.state === 'running';
   return !cluster.known || cluster.value.frontends.some(row => row.host === frontend && row.alive);
 }
 
