@@ -56,7 +56,7 @@ function shown(steps: readonly Step[]): string[] {
     .slice(0, all.length > mostLines ? mostLines - 1 : mostLines)
     .map(
       ({ from, to, text, before }) =>
-        `line ${lineAt(before, from)}: ${bothForms(before.slice(from, to), text, 64).join(' → ')}`,
+        `line ${lineAt(before, from)}: ${bothForms(before, { at: { start: from, end: to }, clean: text }, 64).join(' → ')}`,
     );
   return all.length > lines.length ? [...lines, `… and ${all.length - lines.length} more`] : lines;
 }

@@ -3,6 +3,7 @@ import { mergeAlike } from './alike.ts';
 import type { Code } from './code.ts';
 import type { Diagnostic, Severity } from './diagnostic.ts';
 import { visible } from './visible.ts';
+import { withoutLogins } from './without-logins.ts';
 
 /** Why something is wrong, and what to do. */
 export interface Reason {
@@ -58,8 +59,11 @@ export function placeFindings(findings: readonly Finding[], file: string, text: 
   return mergeAlike(placed);
 }
 
-/** Messages quote values of the file, which can hold control characters or a megabyte of text. */
-const sentence = (text: string): string => visible(text.length > 500 ? `${text.slice(0, 499)}…` : text);
+/** Messages quote values of the file, which can hold control characters, a login or a megabyte of text. */
+function sentence(text: string): string {
+  const masked = withoutLogins(text);
+  return visible(masked.length > 500 ? `${masked.slice(0, 499)}…` : masked);
+}
 
 function byPlace(a: Diagnostic, b: Diagnostic): number {
   return a.line - b.line || a.column - b.column || (a.code < b.code ? -1 : a.code > b.code ? 1 : 0);

@@ -1,8 +1,6 @@
-import { isPasswordVariable } from '../rules/password.ts';
-import { holdsSecret } from '../rules/secret-conf.ts';
-import type { Code } from './code.ts';
 import { plural } from './counted.ts';
 import type { Diagnostic, RelatedPlace, Severity } from './diagnostic.ts';
+import { type MaskedLine, maskSecrets } from './masked-line.ts';
 import { visible } from './visible.ts';
 
 type Colour = Severity | 'frame' | 'strong';
@@ -25,11 +23,12 @@ export function renderForTerminal(
 ): string {
   const paint: Paint = (name, plain) => (colour === 'always' ? `\x1b[${colours[name]}m${plain}\x1b[0m` : plain);
   const lines = text.replace(/^\ufeff/, '').split(/\r?\n/);
-  const blocks = diagnostics.map(diagnostic => block(diagnostic, lines, paint));
+  const lineAt = maskSecrets(lines, diagnostics);
+  const blocks = diagnostics.map(diagnostic => block(diagnostic, lineAt, paint));
   return [...blocks, ...summary(diagnostics)].join('\n\n').concat(diagnostics.length > 0 ? '\n' : '');
 }
 
-function block(diagnostic: Diagnostic, lines: readonly string[], paint: Paint): string {
+function block(diagnostic: Diagnostic, lineAt: MaskedLine, paint: Paint): string {
   const { code, severity, file, line, column, message, hint, related = [] } = diagnostic;
   const gutter = ' '.repeat(String(Math.max(line, ...related.map(other => other.line))).length);
   const bar = paint('frame', `${gutter} |`);
@@ -37,8 +36,8 @@ function block(diagnostic: Diagnostic, lines: readonly string[], paint: Paint): 
     `${paint(severity, `${severity}[${code}]`)}${paint('strong', `: ${message}`)}`,
     `${gutter}${paint('frame', '-->')} ${file}:${line}:${column}`,
     bar,
-    ...excerpt(diagnostic, lines, { bar, gutter, paint }),
-    ...related.flatMap(place => excerpt(place, lines, { bar, gutter, paint })),
+    ...excerpt(diagnostic, lineAt, { bar, gutter, paint }),
+    ...related.flatMap(place => excerpt(place, lineAt, { bar, gutter, paint })),
     bar,
     `${gutter} ${paint('frame', '=')} ${paint('strong', 'help')}: ${hint}`,
   ].join('\n');
@@ -50,9 +49,9 @@ interface Frame {
   readonly paint: Paint;
 }
 
-function excerpt(place: Diagnostic | RelatedPlace, lines: readonly string[], { bar, gutter, paint }: Frame): string[] {
+function excerpt(place: Diagnostic | RelatedPlace, lineAt: MaskedLine, { bar, gutter, paint }: Frame): string[] {
   const isMain = 'severity' in place;
-  const line = withoutPassword(withoutSecret(lines[place.line - 1] ?? '', place));
+  const line = lineAt(place.line);
   const from = place.column > widest / 2 ? place.column - 1 - widest / 4 : 0;
   const shown = visible(line.slice(from, from + widest));
   const end = isMain ? place.endColumn : place.column + 1;
@@ -63,34 +62,6 @@ function excerpt(place: Diagnostic | RelatedPlace, lines: readonly string[], { b
     `${paint('frame', `${String(place.line).padStart(gutter.length)} |`)} ${shown}`,
     `${bar} ${' '.repeat(before)}${marks}`,
   ];
-}
-
-/** These diagnostics point at a secret, or at its key. */
-const secrets: ReadonlySet<Code> = new Set(['E_PASSWORD', 'W_PASSWORD_NAME', 'E_CONF_SECRET', 'W_CONF_SECRET']);
-
-/** Masks the value that a diagnostic takes for a secret. */
-function withoutSecret(line: string, place: Diagnostic | RelatedPlace): string {
-  if (!('severity' in place) || !secrets.has(place.code)) return line;
-  const [start, end] = [place.column - 1, place.endColumn - 1];
-  const [colon] = place.code.endsWith('CONF_SECRET') ? (/^\s*[:=]\s*/.exec(line.slice(end)) ?? []) : [];
-  return colon === undefined ? masked(line, start, end) : masked(line, end + colon.length);
-}
-
-const masked = (line: string, start: number, end = line.length): string =>
-  line.slice(0, start) + '*'.repeat(line.slice(start, end).length) + line.slice(end);
-
-/**
- * Masks everything after the key of a secret, such as `password`, unless it is a value that may be there. If somebody wrote
- * a password into the file, it must not reach the logs too, even from a line that is not valid YAML.
- */
-function withoutPassword(line: string): string {
-  for (const { 0: key, 1: name = '', index } of line.matchAll(/(?<![\w.-])([\w.-]+)["']?\s*[:=]\s*(?=\S)/g)) {
-    const value = line.slice(index + key.length);
-    const word = /^\w+(?=\s*([,}#]|$))/.exec(value)?.[0] ?? '';
-    const mayBeThere = word === 'true' || word === 'false' || isPasswordVariable(word);
-    if (holdsSecret(name, /^\S*/.exec(value)?.[0] ?? '') && !mayBeThere) return masked(line, index + key.length);
-  }
-  return line;
 }
 
 function summary(diagnostics: readonly Diagnostic[]): string[] {

@@ -1,6 +1,8 @@
+import { maskSecrets } from '../diagnostics/masked-line.ts';
 import { visible } from '../diagnostics/visible.ts';
+import { isNameOfVariable } from '../rules/conf-secrets.ts';
 import { nameCharacter } from '../source/character-name.ts';
-import { lineAt } from '../source/span.ts';
+import { lineAt, type Span } from '../source/span.ts';
 import type { Taken } from './clean-form.ts';
 
 const COLUMNS = 80;
@@ -10,10 +12,20 @@ const oneLine = (text: string): string => visible(text.trim().replaceAll(/\s+/g,
 const named = (text: string): string => (text === '' ? 'nothing' : text.trim() === '' ? 'a blank' : oneLine(text));
 
 /**
- * Returns a value as it was written and its clean form, each on one line. Long ones are cut around their first difference.
+ * Returns a value as it was written and its clean form, each on one line. Long ones are cut around their first difference,
+ * and a secret is masked.
+ * @param text the whole file
  * @param width the characters that both may have together
  */
-export function bothForms(written: string, clean: string, width: number): readonly [written: string, clean: string] {
+export function bothForms(
+  text: string,
+  { at, clean }: Taken,
+  width: number,
+): readonly [written: string, clean: string] {
+  // A single word in capitals may be a password.
+  const isName = isNameOfVariable(clean) && clean.includes('_');
+  if (!isName && mayBeSecret(text, at)) return ['***', '***'];
+  const written = text.slice(at.start, at.end);
   // Nobody sees the difference between a character and the one that it looks like.
   if (/^[^ -~]$/u.test(written)) {
     const { name } = nameCharacter(written);
@@ -24,6 +36,14 @@ export function bothForms(written: string, clean: string, width: number): readon
   // Quotes that only one form has would hide the difference behind them.
   const [bareA = '', bareB = ''] = [a, b].map(text => text.replace(/^(["'])(.*)\1$/, '$2'));
   return bareA === bareB ? cutAtDifference(a, b, width) : cutAtDifference(bareA, bareB, width);
+}
+
+function mayBeSecret(text: string, { start, end }: Span): boolean {
+  const lines = text.split('\n');
+  const maskedLine = maskSecrets(lines, []);
+  const first = lineAt(text, start);
+  const masked = lines.slice(0, lineAt(text, end)).map((line, at) => (at + 1 < first ? line : maskedLine(at + 1)));
+  return masked.join('\n').slice(start, end) !== text.slice(start, end);
 }
 
 function cutAtDifference(a: string, b: string, width: number): readonly [string, string] {
@@ -49,9 +69,8 @@ const cut = (text: string, width: number): string => (text.length > width ? `${t
 export function toldForms(taken: readonly Taken[], text: string): string | null {
   const [first] = taken;
   if (first === undefined) return null;
-  const { at, clean } = first;
-  const begin = `line ${lineAt(text, at.start)}: read `;
+  const begin = `line ${lineAt(text, first.at.start)}: read `;
   const end = `${taken.length > 1 ? `, and ${taken.length - 1} more` : ''}; see \`npm run format\``;
   const width = COLUMNS - begin.length - ' as '.length - end.length;
-  return `${begin}${bothForms(text.slice(at.start, at.end), clean, width).join(' as ')}${end}`;
+  return `${begin}${bothForms(text, first, width).join(' as ')}${end}`;
 }

@@ -31,6 +31,9 @@ const isKeyItself = (text: string): boolean =>
   /^(?=.*\d)[A-Z0-9]{8,}$/.test(text) &&
   !/KEY|SECRET|PASS|PWD|TOKEN|USER|ACCOUNT|S3|AWS/.test(text.replace(/^(AKIA|ASIA)\w*/, ''));
 
+/** Tells whether a text may be shown as the name of a variable that holds a secret. */
+export const isNameOfVariable = (text: string): boolean => isVariable(text) && !isKeyItself(text);
+
 /** Refuses a value that is no name of a variable, and a line that `conf` has too. */
 export const checkSecrets = (secrets: Lines, conf: Lines, file: string): Finding[] =>
   secrets.flatMap(({ name, key, value }): Finding[] => {

@@ -41,9 +41,12 @@ export function checkMonitoring(draft: Draft): Finding[] {
 const secretKey =
   /\b(\w*(?:password|secret|token|token_id|credentials|(?:api|routing|service|user)_key|webhook_url|slack_api_url)|api_url(?=["']?\s*:\s*["']?https:\/\/hooks\.slack))["']?\s*:\s*[^\s#]/;
 
+/** Returns the first key with a secret in the text of a file of Alertmanager. */
+export const secretOfAlertmanager = (file: string): string | undefined => secretKey.exec(file)?.[1];
+
 function inGit(files: Lines): Finding[] {
   return files.flatMap(({ value }): Finding[] => {
-    const key = secretKey.exec(text(value)?.value ?? '')?.[1];
+    const key = secretOfAlertmanager(text(value)?.value ?? '');
     if (key === undefined) return [];
     const message = `\`${key}\` would be in git, where everybody who can read this repository can read it.`;
     const hint = `Write \`${key}_file: /etc/alertmanager/NAME\`, and under \`alertmanager_files\` \`NAME: PATH\` with the path of a file on the machine.`;

@@ -1,0 +1,112 @@
+/**
+ * A secret that somebody wrote into the file must not reach the logs too. A broken line does not tell where a secret ends, so
+ * everything behind the first one of a line is masked. Diagnostics alone do not find them all: a file that is not YAML has
+ * none about its secrets.
+ */
+
+import { isNameOfVariable } from '../rules/conf-secrets.ts';
+import { secretOfAlertmanager } from '../rules/monitoring.ts';
+import { isPasswordVariable } from '../rules/password.ts';
+import { hasSecret, holdsSecret } from '../rules/secret-conf.ts';
+import type { Code } from './code.ts';
+import type { Diagnostic } from './diagnostic.ts';
+import { withoutLogins } from './without-logins.ts';
+
+/** Returns a line of the file, counted from 1, with stars from its first secret on. */
+export type MaskedLine = (number: number) => string;
+
+/** @param diagnostics all of this file */
+export function maskSecrets(lines: readonly string[], diagnostics: readonly Diagnostic[]): MaskedLine {
+  const reported = diagnostics.filter(({ code }) => SECRETS.has(code));
+  const parents = parentsOf(lines);
+  return number => {
+    const line = lines[number - 1] ?? '';
+    const above = parents[number - 1] ?? [];
+    const start = Math.min(
+      line.length,
+      ...reported.filter(one => one.line === number).map(one => reportedAt(line, one)),
+      behindSecretKey(line),
+      firstMatch(line, /[^\s"',{}[\]]+/g, ([word]) => hasFormOfSecret(word)),
+      inSecrets(line),
+      above.some(at => OPENS_SECRETS.test(lines[at] ?? '')) ? firstNonVariable(line) : NOWHERE,
+      above.some(at => opensSecret(lines, at)) ? indentOf(line) : NOWHERE,
+    );
+    return line.slice(0, start).padEnd(line.length, '*');
+  };
+}
+
+const NOWHERE = Number.POSITIVE_INFINITY;
+
+/** These diagnostics point at a secret, or at its key. */
+const SECRETS: ReadonlySet<Code> = new Set(['E_PASSWORD', 'W_PASSWORD_NAME', 'E_CONF_SECRET', 'W_CONF_SECRET']);
+
+function reportedAt(line: string, { code, column, endColumn }: Diagnostic): number {
+  const [colon] = code.endsWith('CONF_SECRET') ? (/^\s*[:=]\s*/.exec(line.slice(endColumn - 1)) ?? []) : [];
+  return colon === undefined ? column - 1 : endColumn - 1 + colon.length;
+}
+
+function firstMatch(text: string, pattern: RegExp, passes: (match: RegExpExecArray) => boolean): number {
+  for (const match of text.matchAll(pattern)) if (passes(match)) return match.index;
+  return NOWHERE;
+}
+
+/** Finds the value of a key such as `password`, unless it is one that may be there, or a file's text with a secret. */
+function behindSecretKey(line: string): number {
+  for (const { 0: key, 1: name = '', index } of line.matchAll(/(?<![\w.-])([\w.-]+)["']?\s*[:=]\s*(?=\S)/g)) {
+    const value = line.slice(index + key.length);
+    const word = /^\w+(?=\s*([,}#]|$))/.exec(value)?.[0] ?? '';
+    if (word === 'true' || word === 'false' || isPasswordVariable(word)) continue;
+    const quoted = /^(?:"[^"]*|'[^']*)/.exec(value)?.[0] ?? '';
+    if (holdsSecret(name, /^\S*/.exec(value)?.[0] ?? '') || isFileWithSecret(quoted)) return index + key.length;
+  }
+  return NOWHERE;
+}
+
+const isFileWithSecret = (text: string): boolean => hasSecret(text) || secretOfAlertmanager(text) !== undefined;
+
+/** A word with `=` is left to `behindSecretKey`, which keeps its name readable. */
+const hasFormOfSecret = (word: string): boolean =>
+  (!word.includes('=') && holdsSecret('', word)) || withoutLogins(word) !== word;
+
+/** The value of `secrets`, `fe_secrets` or `be_secrets`: up to the brace that ends it, or else the rest of the line. */
+const OF_SECRETS = /(?<=secrets["']?\s{0,9}:)\s*(?:\{(?:\$\{+[^}]*\}+|[^}])*|.*)/g;
+
+const OPENS_SECRETS = /secrets["']?\s*:[\s{[]*(#.*)?$/;
+
+function inSecrets(line: string): number {
+  const starts = [...line.matchAll(OF_SECRETS)].map(({ 0: value, index }) => index + firstNonVariable(value));
+  return starts.find(start => start !== NOWHERE) ?? NOWHERE;
+}
+
+/** Passes over comments, keys and expressions of GitHub, and captures any other word. */
+const VALUE = /(?<=^|\s)#.*|[\w.-]+["']?\s*:(?!\S)|\$\{\{[^}]*\}\}|\$?([^\s"',{}[\]$]+)/g;
+
+/** Where only names of variables belong, any other value may be the secret itself. */
+const firstNonVariable = (text: string): number =>
+  firstMatch(text, VALUE, ([, word = '-']) => word !== '-' && !isNameOfVariable(word));
+
+const indentOf = (line: string): number => line.length - line.trimStart().length;
+
+const isEmpty = (line: string): boolean => /^\s*(#|$)/.test(line);
+
+/** Returns for each line the indexes of the lines under which it is indented. */
+function parentsOf(lines: readonly string[]): (readonly number[])[] {
+  let open: readonly number[] = [];
+  return lines.map((line, index) => {
+    const parents = open.filter(at => indentOf(lines[at] ?? '') < indentOf(line));
+    if (!isEmpty(line)) open = [...parents, index];
+    return parents;
+  });
+}
+
+/** Whether the lines below this one are the value of a key such as `password`, or a file's text with a secret. */
+function opensSecret(lines: readonly string[], index: number): boolean {
+  const line = lines[index] ?? '';
+  const [, name, block] = /(?<![\w.-])([\w.-]+)["']?\s*:\s*([|>][\d+-]*\s*)?(?:#.*)?$/.exec(line) ?? [];
+  if (name === undefined) return false;
+  if (holdsSecret(name, '')) return true;
+  if (block === undefined) return false;
+  const end = lines.findIndex((other, at) => at > index && !isEmpty(other) && indentOf(other) <= indentOf(line));
+  const text = lines.slice(index + 1, end < 0 ? undefined : end);
+  return isFileWithSecret(text.map(one => one.trimStart()).join('\n'));
+}
