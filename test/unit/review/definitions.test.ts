@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { review } from '#deploy/review/review.ts';
 import { changedDefinitions } from '#deploy/world/changed-definitions.ts';
 import { side, sides, three, yaml } from './sides.ts';
@@ -14,6 +14,22 @@ it.each([
   ['fe_env: { A: b }', 'fe_env: { A: c }, fe_conf: { qe_max_connection: 9 }', 'A b → c, qe_max_connection = 9'],
 ])('a restart for %s → %s names the value', (before, after, said) => {
   expect(headline(before, after)).toContain(said);
+});
+
+describe('a variable that is `True` now and was `true`', () => {
+  const withFlag = (value: string): string => yaml(three, `defaults: { fe_env: { FLAG: ${value} } }\n`);
+  const change = sides(withFlag('"true"'), withFlag('True'));
+
+  it('names the line that avoids the restart after an update from 0.2.0', () => {
+    const baseFiles = new Map([...change.baseFiles].filter(([path]) => path !== 'digests.txt'));
+    expect(review({ ...change, baseFiles }).dangers.filter(text => text.includes('FLAG'))).toEqual([
+      'The earlier release read `FLAG: True` as `true`. To avoid the restart, write `FLAG: "true"` in cluster.yaml and compile again.',
+    ]);
+  });
+
+  it('needs no warning after an edit', () => {
+    expect(review(change).dangers.join()).not.toContain('FLAG');
+  });
 });
 
 it('a secret among the variables is named without its values', () => {

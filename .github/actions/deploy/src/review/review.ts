@@ -16,6 +16,7 @@ import { type FileChange, fileChanges, settingsBetween } from './file-changes.ts
 import { headline, leavingText, rolloutDangers } from './headline.ts';
 import { type HostRow, hostRows } from './host-rows.ts';
 import { atNextRestart } from './next-restart.ts';
+import { readDifferently } from './read-differently.ts';
 import { type SettingChange, settingChanges } from './setting-changes.ts';
 import type { Sides } from './sides.ts';
 import { worldOf } from './world-of.ts';
@@ -87,6 +88,7 @@ export function review(sides: Sides, trust: readonly string[] = []): Review {
     timeline: timeline(plan.waves),
     dangers: [
       ...trust,
+      ...readDifferently(sides),
       ...settings.flatMap(setting => setting.danger ?? []),
       ...dangers(waves, hosts),
       ...rolloutDangers(head, world, waves),

@@ -1,0 +1,23 @@
+import { hostFolder } from '#compiler/contract/address.ts';
+import { DIGESTS } from '#compiler/emit/kept-digests.ts';
+import type { Sides } from './sides.ts';
+
+/** A variable in a Compose file whose value YAML takes for a truth. */
+const TRUTH = /^ +- (\w+)=(True|TRUE|False|FALSE)$/gm;
+
+/**
+ * Names the line that avoids a restart, for each variable that an update reads differently: releases before 0.3.0, which
+ * wrote no digests.txt, made `true` of `True`.
+ */
+export function readDifferently({ head, baseFiles, headFiles }: Sides): string[] {
+  if (baseFiles.has(DIGESTS)) return [];
+  const sentences = head.hosts.flatMap(({ address }) => {
+    const path = `${hostFolder(address)}/docker-compose.yml`;
+    return [...(headFiles.get(path) ?? '').matchAll(TRUTH)].flatMap(([, name, written = '']) => {
+      const before = written.toLowerCase();
+      if (!baseFiles.get(path)?.includes(`- ${name}=${before}\n`)) return [];
+      return `The earlier release read \`${name}: ${written}\` as \`${before}\`. To avoid the restart, write \`${name}: "${before}"\` in cluster.yaml and compile again.`;
+    });
+  });
+  return [...new Set(sentences)];
+}
