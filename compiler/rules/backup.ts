@@ -3,6 +3,7 @@ import type { Finding } from '../diagnostics/finding.ts';
 import { keys } from '../schema/cluster-yaml.ts';
 import { settle } from '../schema/settings.ts';
 import { checkBucketLines, hasKeys, isPlaced, NOWHERE } from './bucket.ts';
+import { hasUnnamedFolder, UNNAMED_FOLDER } from './bucket-address.ts';
 import type { Draft } from './draft.ts';
 
 export function backupOf({ backup }: Draft): Backups | null {
@@ -29,11 +30,7 @@ export function checkBackup({ backup }: Draft): Finding[] {
       'Choose a name without `?`, `[`, `{` and `:`.',
     );
   // A URL leaves these out, and a bucket does not: the backup would be looked for in another place.
-  if (/\/\.{1,2}(\/|$)|[^/]\/{2,}[^/]/.test(value.replace(/^s3:\/\/[^/]*/, '')))
-    return refuse(
-      'The location has a folder that is `.`, `..` or without a name.',
-      'Write the plain path in the bucket.',
-    );
+  if (hasUnnamedFolder(value)) return refuse(UNNAMED_FOLDER, 'Write the plain path in the bucket.');
   // This program takes the keys from the run, so those in `properties` do not count.
   const secrets = { ...backup, properties: [] };
   return [

@@ -24,6 +24,12 @@ export function checkBucketAddress({ location, properties }: Addressed): Finding
   ];
 }
 
+/** Whether the path behind the bucket has `.`, `..` or `//`. Slashes at its ends only part it from the rest. */
+export const hasUnnamedFolder = (location: string): boolean =>
+  /\/\.{1,2}(\/|$)|[^/]\/{2,}[^/]/.test(location.replace(/^\w+:\/\/[^/]*/, ''));
+
+export const UNNAMED_FOLDER = 'The location has a folder that is `.`, `..` or without a name.';
+
 const refused = ({ at }: Pick<Finding, 'at'>, reason: Reason | undefined): Finding[] =>
   reason === undefined ? [] : [{ code: 'E_FORMAT', at, ...reason }];
 

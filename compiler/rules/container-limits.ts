@@ -38,8 +38,25 @@ function checkSet(set: Placed<string> | undefined, { name, count }: typeof CPUS)
 /** The next number means "nobody" to `chown`. */
 const LARGEST_ID = 2 ** 32 - 2;
 
+/** `deploy`, `deploy:staff` or `1000:staff` */
+const OWNER_BY_NAME = /^(?=(.*:)?[a-z_])\w[\w.-]*(:\w[\w.-]*)?$/i;
+
 function checkOwner(owner: Placed<string> | undefined): Finding[] {
-  if (owner === undefined || !owner.value.split(':').some(id => Number(id) > LARGEST_ID)) return [];
+  if (owner === undefined) return [];
+  const [user = '', group] = owner.value.split(':');
+  if (/^(root|0)(:(root|0))?$/.test(owner.value)) {
+    const hint = 'Delete `run_as`, and write it only at the machines that need another user.';
+    return [
+      { code: 'E_FORMAT', at: owner.at, message: 'StarRocks runs as root unless `run_as` names another user.', hint },
+    ];
+  }
+  if (OWNER_BY_NAME.test(owner.value)) {
+    const message =
+      'A container does not know the users and groups of its machine: there, a name is missing or has another number.';
+    const hint = `Write the numbers that \`id ${user}\` prints on the machine, such as \`1000${group === undefined ? '' : ':1000'}\`.`;
+    return [{ code: 'E_FORMAT', at: owner.at, message, hint }];
+  }
+  if (!owner.value.split(':').some(id => Number(id) > LARGEST_ID)) return [];
   const message = `Linux has no user and no group above ${LARGEST_ID}.`;
   return [{ code: 'E_RANGE', at: owner.at, message, hint: 'Write the numbers that `id -u` and `id -g` print.' }];
 }

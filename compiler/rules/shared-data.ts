@@ -10,6 +10,7 @@ import { child, items, type Node, text } from '../source/node.ts';
 import type { Placed } from '../source/span.ts';
 import { areCounted } from './addresses.ts';
 import { checkBucketLines, hasKeys, hasLine, isPlaced, NOWHERE } from './bucket.ts';
+import { hasUnnamedFolder, UNNAMED_FOLDER } from './bucket-address.ts';
 import type { ConfPorts } from './conf-ports.ts';
 import type { Draft } from './draft.ts';
 import { type StorageLine, storageLine, storageLines, withoutSharedData } from './storage-conf.ts';
@@ -47,6 +48,7 @@ export function checkSharedData(draft: Draft): Finding[] {
   if (shared === undefined) return draft.hosts.flatMap(withoutSharedData);
   return [
     ...checkLocation(shared, draft.starrocks.version),
+    ...checkFolders(shared),
     ...checkEnabled(shared),
     ...checkBucketLines(shared, 'A storage volume'),
     ...unknownProperties(shared, draft.starrocks.version),
@@ -69,6 +71,13 @@ function checkLocation(shared: Described, version: Placed<string> | undefined): 
     return [{ code: 'E_SHARED_DATA', at: location.at, message, hint: 'Choose a newer release, or another storage.' }];
   }
   return scheme === 's3' ? checkBucket(location, shared) : [];
+}
+
+/** An FE takes such a location. An error would leave a running cluster no way out, because its location cannot change. */
+function checkFolders({ location }: Described): Finding[] {
+  if (location === undefined || !hasUnnamedFolder(location.value)) return [];
+  const hint = 'Write the plain path before the first deploy. A cluster that runs with this location must keep it.';
+  return [{ code: 'W_SHARED_DATA', at: location.at, message: UNNAMED_FOLDER, hint }];
 }
 
 /** StarRocks refuses a bucket without a login, but only when the cluster is founded. */

@@ -50,6 +50,9 @@ describe('a value that cannot be meant', () => {
     ['a heap of 8 MB', withDefaults('resources: { fe_heap: 8M }'), 'less than 128 MiB'],
     ['a range of CPUs backwards', withHost('be: { cpuset: 7-0 }'), 'Write 0-7'],
     ['a mask of CPUs as a number', withHost('be: { cpuset: 65535 }'), 'no mask of bits'],
+    ['a user by name', withHost('run_as: deploy'), 'that `id deploy` prints on the machine'],
+    ['a group by name', withHost('run_as: "1000:staff"'), 'does not know the users and groups of its machine'],
+    ['root as another user', withHost('run_as: root'), 'Delete `run_as`'],
     ['a user beyond 32 bits', withHost('run_as: 9999999999'), 'above 4294967294'],
     ['too few open files for a BE', withHost('ulimits: { nofile: 20000 }'), '`min_file_descriptor_number: 20000`'],
     ['a registry of one word', withLine('images: { registry: harbor }'), 'Without a dot or a port'],
@@ -100,12 +103,21 @@ it.each([
   ['a robot of Harbor', login('robot$hub+deploy')],
   ['a user in the group of root', withHost('run_as: "1000:0"')],
   ['a bucket that is called as its server', bucket('s3://minio/a', 'aws.s3.endpoint: minio:9000, aws.s3.region: home')],
+  ['data in the file system that Hadoop is set up for', bucket('hdfs:///starrocks/', undefined, 'shared_data')],
   ['a bucket with dots', bucket('s3://backups.example.com/a')],
   ['a similar file beside the one that counts', alerts('alertmanager.yml: /etc/a.yml, alertmanager2.yml: /etc/b.yml')],
   ['a machine in a network of two', fourth('192.168.1.16/31')],
 ])('%s compiles', (_what, text) => {
   compiledQuietly(text);
 });
+
+it.each(['s3://lake/a/../b', 's3://lake/./b', 's3://lake/a//b', 'hdfs://namenode:8020/a//b'])(
+  'the data in %s only warns, because a running cluster cannot leave it',
+  location => {
+    const text = bucket(location, undefined, 'shared_data');
+    expect(diagnose(text)).toEqual([expect.stringMatching(/W_SHARED_DATA .* Write the plain path before the first/)]);
+  },
+);
 
 it('a variable keeps a character that is written with its number', () => {
   const [host] = clusterOf(withDefaults('fe_env: { OWNER: "Data \\u2013 Platform" }')).hosts;
