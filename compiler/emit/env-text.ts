@@ -1,7 +1,7 @@
 /** Keys and values of an env file. The entrypoints and Compose read no quotes there, so no value may need any. */
 export type Env = Readonly<Record<string, string | number>>;
 
-const plain = /^[A-Za-z0-9_.,:;/%@+-]*$/;
+const plain = /^[A-Za-z0-9_.,:;/%@+[\]-]*$/;
 
 /**
  * Renders KEY=value lines.

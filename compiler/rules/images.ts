@@ -1,4 +1,4 @@
-import { splitPort } from '../contract/address.ts';
+import { shortIpv6, splitPort } from '../contract/address.ts';
 import type { RegistryLogin } from '../contract/cluster-json.ts';
 import type { Finding } from '../diagnostics/finding.ts';
 import { toolKinds } from '../monitoring/tool-kinds.ts';
@@ -8,9 +8,9 @@ import type { Placed } from '../source/span.ts';
 import { isAddress } from './addresses.ts';
 import type { Draft } from './draft.ts';
 
-/** Digits behind a colon are the port of a registry only if a `/` follows: `k:2` has the tag 2. */
+/** Digits behind a colon are the port of a registry only if a `/` follows: `k:2` has the tag 2. IPv6 stands in brackets. */
 const reference =
-  /^(?<name>[A-Za-z0-9][A-Za-z0-9._-]*(?:(?::\d+)?(?:\/[A-Za-z0-9][A-Za-z0-9._-]*)+)?)(?::(?<tag>\w[\w.-]{0,127}))?(?:@(?<digest>sha256:[0-9a-f]{64}))?$/;
+  /^(?<name>(?:[A-Za-z0-9][A-Za-z0-9._-]*|\[[0-9A-Fa-f:]+\](?=(?::\d+)?\/))(?:(?::\d+)?(?:\/[A-Za-z0-9][A-Za-z0-9._-]*)+)?)(?::(?<tag>\w[\w.-]{0,127}))?(?:@(?<digest>sha256:[0-9a-f]{64}))?$/;
 
 /** Returns null for a login without user or password. @param registry null for Docker Hub */
 export function registryLogin(
@@ -33,7 +33,7 @@ function checkRegistry(registry: Placed<string> | undefined): Finding[] {
     );
   const { host, port = '443' } = splitPort(server);
   if (Number(port) < 1 || Number(port) > 65_535) return refuse(`${port} is no port.`, 'Write one from 1 to 65535.');
-  if (isAddress(host) || host === 'localhost') return [];
+  if (isAddress(host) || host === 'localhost' || shortIpv6(/^\[(.*)\]$/.exec(host)?.[1] ?? '') !== undefined) return [];
   return refuse(`\`${host}\` is neither an IP address nor a host name.`, 'For example `mirror.internal:5000`.');
 }
 

@@ -162,6 +162,13 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
     expect(reach).toEqual({ [`127.0.0.1:${port}`]: 'open', '127.0.0.1:1': 'refused' });
   });
 
+  it('asks a registry at its IPv6 address', async () => {
+    const m = machine(shell);
+    program(m, 'docker', 'true');
+    const image = `[::ffff:7f00:1]:${await openPort()}/starrocks/fe-ubuntu:4.1.8`;
+    expect((await ask(m, [{ kind: 'registry', image }])).reach).toEqual({ [image]: 'open' });
+  });
+
   it.each(['nc', 'curl', 'nothing'])('reaches with %s where bash cannot', async tool => {
     const m = machine(shell);
     const port = await openPort();

@@ -136,7 +136,13 @@ registry_of() {
     *.* | *:* | localhost) ;;
     *) first=$(ask info --format '{{.IndexServerAddress}}' | sed -n 's|^https\{0,1\}://\([A-Za-z0-9.:-]*\).*|\1|p') ;;
   esac
-  case $first in *:*) printf '%s %s\n' "${first%:*}" "${first##*:}" ;; ?*) printf '%s 443\n' "$first" ;; esac
+  # An IPv6 address stands in brackets.
+  case $first in
+    '') ;;
+    *\]) printf '%s 443\n' "$first" ;;
+    *:*) printf '%s %s\n' "${first%:*}" "${first##*:}" ;;
+    *) printf '%s 443\n' "$first" ;;
+  esac | tr -d '[]'
 }
 
 registry() { # registry IMAGE
