@@ -3,10 +3,10 @@ import { clusterYaml } from '../e2e/cluster-yaml.ts';
 import { Project } from '../e2e/project.ts';
 import { query, type Row } from '../faults/ask.ts';
 import { labAvailable } from '../lab/available.ts';
+import { startBackupBucket } from '../lab/backup-bucket.ts';
 import { startLab } from '../lab/lab.ts';
 import { isReal, storyRelease } from '../lab/real-images.ts';
 import { importStarRocks, QUICK } from '../lab/starrocks-images.ts';
-import { startS3 } from '../sandbox/s3.ts';
 
 /** About 100 bytes each, which do not compress. The stand-in takes a fixed time, whatever a table holds. */
 const ROWS = Number(process.env['BENCH_ROWS'] ?? 2_000_000);
@@ -27,14 +27,11 @@ export async function aroundBackup(): Promise<string[]> {
   const version = storyRelease('4.1.8');
   const lab = await startLab({ hosts: 1, docker: true });
   const project = new Project(lab.privateKey);
-  const s3 = await startS3({ address: lab.subnet.replace('.0/24', '.1'), bucket: 'backups' });
+  const s3 = await startBackupBucket(lab);
   try {
     await importStarRocks(lab, version, { ...QUICK, STANDIN_TABLES: 'none' });
-    project.env = { BACKUP_ID: s3.keys.access_key, BACKUP_KEY: s3.keys.secret_key };
-    const backup = {
-      ...{ location: 's3://backups/bench', properties: { 'aws.s3.endpoint': s3.endpoint } },
-      secrets: { 'aws.s3.access_key': 'BACKUP_ID', 'aws.s3.secret_key': 'BACKUP_KEY' },
-    };
+    project.env = s3.env;
+    const { backup } = s3;
     project.compile(clusterYaml(lab, { version, more: { backup } }));
     await project.run('deploy');
     const sql: Sql = statement => query(lab.hosts[0]?.address ?? '', statement, { limitMs: 3_600_000 });

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { query } from '../faults/ask.ts';
+import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
 import { patience, storyRelease } from '../lab/real-images.ts';
 import { importStarRocks, QUICK } from '../lab/starrocks-images.ts';
-import { type S3Server, startS3 } from '../sandbox/s3.ts';
 import { problemsOf } from './cluster.ts';
 import { LabCluster } from './lab-cluster.ts';
 import { TREASURES, treasuresOf } from './treasures.ts';
@@ -14,14 +14,13 @@ const version = storyRelease('4.1.8');
 describeInLab('backups on real machines', () => {
   let lab: Lab;
   let cluster: LabCluster;
-  let s3: S3Server;
+  let s3: BackupBucket;
 
   beforeAll(async () => {
     lab = await startLab({ hosts: 2, docker: true });
     await importStarRocks(lab, version, { ...QUICK, STANDIN_TABLES: 'none' });
     cluster = new LabCluster(lab, { version });
-    // The machines reach this one at the first address of their network.
-    s3 = await startS3({ address: lab.subnet.replace('.0/24', '.1'), bucket: 'backups' });
+    s3 = await startBackupBucket(lab);
   });
 
   afterAll(async () => {
@@ -31,11 +30,8 @@ describeInLab('backups on real machines', () => {
   });
 
   it('all machines are lost, and new ones have every row, grant, group, view and variable', async () => {
-    cluster.project.env = { BACKUP_ID: s3.keys.access_key, BACKUP_KEY: s3.keys.secret_key };
-    const backup = {
-      ...{ location: 's3://backups/lab', properties: { 'aws.s3.endpoint': s3.endpoint } },
-      secrets: { 'aws.s3.access_key': 'BACKUP_ID', 'aws.s3.secret_key': 'BACKUP_KEY' },
-    };
+    cluster.project.env = s3.env;
+    const { backup } = s3;
     cluster.declare({ more: { backup } });
     await cluster.deploy();
     for (const statement of TREASURES) await cluster.sql(cluster.host(0), statement);

@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { $ } from 'zx';
+import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
 import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks, QUICK } from '../lab/starrocks-images.ts';
 import { hasRelease, unpackRelease } from '../old-release.ts';
 import { program } from '../program.ts';
-import { type S3Server, startS3 } from '../sandbox/s3.ts';
 import { LabCluster } from './lab-cluster.ts';
 import { Project } from './project.ts';
 
@@ -19,7 +19,7 @@ const version = storyRelease('4.1.8');
 function story(): void {
   let lab: Lab;
   let cluster: LabCluster;
-  let s3: S3Server;
+  let s3: BackupBucket;
   let old = '';
 
   const sql = (statement: string) => cluster.sql(cluster.host(0), statement);
@@ -45,13 +45,9 @@ function story(): void {
     lab = await startLab({ hosts: 1, docker: true });
     await importStarRocks(lab, version, { ...QUICK, STANDIN_TABLES: 'none' });
     cluster = new LabCluster(lab, { version });
-    // The machine reaches this one at the first address of its network.
-    s3 = await startS3({ address: lab.subnet.replace('.0/24', '.1'), bucket: 'backups' });
-    cluster.project.env = { BACKUP_ID: s3.keys.access_key, BACKUP_KEY: s3.keys.secret_key };
-    const backup = {
-      ...{ location: 's3://backups/lab', properties: { 'aws.s3.endpoint': s3.endpoint }, keep: 2 },
-      secrets: { 'aws.s3.access_key': 'BACKUP_ID', 'aws.s3.secret_key': 'BACKUP_KEY' },
-    };
+    s3 = await startBackupBucket(lab);
+    cluster.project.env = s3.env;
+    const backup = { ...s3.backup, keep: 2 };
     cluster.declare({ more: { backup } });
     await cluster.deploy();
     await sql('CREATE DATABASE sales');

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { exitCode } from '#deploy/cli/terminal-options.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
+import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
 import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks, QUICK } from '../lab/starrocks-images.ts';
-import { type S3Server, startS3 } from '../sandbox/s3.ts';
 import { problemsOf } from './cluster.ts';
 import { LabCluster } from './lab-cluster.ts';
 
@@ -15,17 +15,14 @@ const version = storyRelease('4.1.8');
 describeInLab('a spoilt backup never ends with exit code 0', () => {
   let lab: Lab;
   let cluster: LabCluster;
-  let s3: S3Server;
+  let s3: BackupBucket;
   let [older, newer, snapshot] = ['', '', ''];
 
   const sql = (statement: string) => cluster.sql(cluster.host(0), statement);
   const told = (report: RunReport): string => JSON.stringify([report.problems, report.dangers, report.findings]);
 
   const foundCluster = async (keep: number): Promise<void> => {
-    const backup = {
-      ...{ location: 's3://backups/lab', properties: { 'aws.s3.endpoint': s3.endpoint }, keep },
-      secrets: { 'aws.s3.access_key': 'BACKUP_ID', 'aws.s3.secret_key': 'BACKUP_KEY' },
-    };
+    const backup = { ...s3.backup, keep };
     cluster.declare({ more: { backup } });
     await cluster.deploy();
   };
@@ -48,9 +45,8 @@ describeInLab('a spoilt backup never ends with exit code 0', () => {
     lab = await startLab({ hosts: 1, docker: true });
     await importStarRocks(lab, version, { ...QUICK, STANDIN_TABLES: 'none' });
     cluster = new LabCluster(lab, { version });
-    // The machine reaches this one at the first address of its network.
-    s3 = await startS3({ address: lab.subnet.replace('.0/24', '.1'), bucket: 'backups' });
-    cluster.project.env = { BACKUP_ID: s3.keys.access_key, BACKUP_KEY: s3.keys.secret_key };
+    s3 = await startBackupBucket(lab);
+    cluster.project.env = s3.env;
   });
 
   afterAll(async () => {
