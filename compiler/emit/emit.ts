@@ -3,10 +3,9 @@ import type { ClusterJson } from '../contract/cluster-json.ts';
 import type { Cluster } from '../model/cluster.ts';
 import { monitoring } from '../monitoring/monitoring.ts';
 import { clusterJson } from './contract.ts';
-import { type EmittedFile, emitHost } from './host-folder.ts';
+import { type EmittedFile, hostEmitter } from './host-folder.ts';
 import { type Before, DIGESTS, digestsText, type Known, NOTHING_BEFORE } from './kept-digests.ts';
 import { readme } from './readme.ts';
-import { Shared } from './shared.ts';
 
 export interface Emitted {
   /** Files of generated/ by path. */
@@ -20,12 +19,13 @@ export interface Emitted {
  * @throws if a shell, Compose or StarRocks would read a value as syntax, which means that a rule is missing
  */
 export function emit(cluster: Cluster, before: Before = NOTHING_BEFORE): Emitted {
-  const shared = new Shared();
+  const emitHost = hostEmitter(cluster, before);
   const files = new Map<string, EmittedFile>();
   const known = new Map<string, readonly Known[]>();
   const hosts = cluster.hosts.map(host => {
-    const emitted = emitHost(cluster, host, shared, before);
-    for (const [path, file] of emitted.files) files.set(`${hostFolder(host.address)}/${path}`, file);
+    const emitted = emitHost(host);
+    const folder = hostFolder(host.address);
+    for (const { path, text, mode } of emitted.files) files.set(`${folder}/${path}`, { text, mode });
     for (const [name, digests] of emitted.known) known.set(`${host.address} ${name}`, digests);
     return emitted.compiled;
   });

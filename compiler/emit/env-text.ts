@@ -8,12 +8,13 @@ const plain = /^[A-Za-z0-9_.,:;/%@+[\]-]*$/;
  * @throws if a value could be read as syntax, which means that a rule is missing
  */
 export function envText(env: Env): string {
-  return Object.entries(env)
-    .map(([key, value]) => {
-      if (!plain.test(String(value))) throw new Error(`${key} would need quotes: ${JSON.stringify(value)}`);
-      return `${key}=${value}\n`;
-    })
-    .join('');
+  let text = '';
+  for (const key in env) {
+    const value = env[key];
+    if (!plain.test(String(value))) throw new Error(`${key} would need quotes: ${JSON.stringify(value)}`);
+    text += `${key}=${value}\n`;
+  }
+  return text;
 }
 
 /** Returns an env text without the lines of these keys. */

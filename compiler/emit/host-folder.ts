@@ -1,5 +1,6 @@
 import { keepalivedFiles } from '../clients/keepalived.ts';
 import { proxyFiles } from '../clients/proxy.ts';
+import { isIpv6, isName } from '../contract/address.ts';
 import { APP_ENV } from '../contract/app-env.ts';
 import type {
   BeService,
@@ -25,9 +26,10 @@ import { appEnv, beEnv, composeEnv, type Digests, feEnv } from './env-files.ts';
 import { envText } from './env-text.ts';
 import { type Before, digestsOf, type Known } from './kept-digests.ts';
 import { type MountedFile, mountedFile, textsAmong } from './mounted-file.ts';
+import { atAddress } from './service-digest.ts';
 import { beFolder, beFolders, beName, feFolders } from './service-folders.ts';
 import { sha256 } from './sha256.ts';
-import type { Shared } from './shared.ts';
+import { remembered, Shared } from './shared.ts';
 import { textFor } from './text-for.ts';
 
 /** A file of generated/, or of a host's folder there. */
@@ -37,36 +39,49 @@ export interface EmittedFile {
 }
 
 export interface EmittedHost {
-  readonly files: ReadonlyMap<string, EmittedFile>;
+  /** Their paths are those within the folder. */
+  readonly files: readonly MountedFile[];
   /** The host's entry for cluster.json. */
   readonly compiled: CompiledHost;
   /** The digests of its services that the next compile must know. */
   readonly known: readonly (readonly [ServiceName, readonly Known[]])[];
 }
 
-/**
- * Renders the folder of a host.
- * @param shared the same object for all hosts, so that equal texts are made only once
- */
-export function emitHost(cluster: Cluster, host: Host, shared: Shared, before: Before): EmittedHost {
-  const mounted = mountedFiles(cluster, host, shared);
-  const { services, text } = shared.shape(host);
-  const undigested = composeEnv(cluster, host, {});
-  const known = services.map(({ name, definition }) => {
-    const texts = { name, definition, env: undigested, deploy_dir: host.deploy_dir, files: mounted, shared };
-    return [name, digestsOf(cluster, host, texts, before)] as const;
+/** Returns a function that renders the folder of a host. It prepares the texts once for all hosts that are alike. */
+export function hostEmitter(cluster: Cluster, before: Before): (host: Host) => EmittedHost {
+  const shared = new Shared();
+  const emitters = new Map<string, (host: Host) => EmittedHost>();
+  return host => remembered(emitters, likeness(cluster, host), () => emitterFor(cluster, host, shared, before))(host);
+}
+
+/** Returns a text that is equal for hosts whose mounted files and definitions differ only in HOST_IP. */
+function likeness({ master_host }: Cluster, host: Host): string {
+  const { address } = host;
+  // The files of tools have the address in many places, and the founding FE has another FE_INDEX.
+  if (toolsOf(host).length > 0 || address === master_host) return address;
+  return JSON.stringify({ ...host, address: [isName(address), isIpv6(address)], ssh: null });
+}
+
+/** @param first stands for all hosts of its likeness */
+function emitterFor(cluster: Cluster, first: Host, shared: Shared, before: Before): (host: Host) => EmittedHost {
+  const ofFirst = mountedFiles(cluster, first, shared);
+  const { services, text } = shared.shape(first);
+  const env = composeEnv(cluster, first, {});
+  const digesters = services.map(({ name, definition }) => {
+    const texts = { name, definition, env, deploy_dir: first.deploy_dir, files: ofFirst, shared };
+    return [name, digestsOf(cluster, first, texts, before)] as const;
   });
-  const digests: Digests = Object.fromEntries(known.map(([name, [present]]) => [name, present?.digest]));
-  const unmounted = [
-    mountedFile('.env', envText(composeEnv(cluster, host, digests))),
-    mountedFile(APP_ENV, appEnv(cluster, host)),
-    mountedFile('docker-compose.yml', text),
-  ];
-  const files = [...mounted, ...unmounted].sort((a, b) => (a.path < b.path ? -1 : 1));
-  return {
-    files: new Map(files.map(({ path, text, mode }) => [path, { text, mode }])),
-    compiled: compiledHost(cluster, host, files, digests, shared),
-    known,
+  return host => {
+    const mounted = ofFirst.map(file => atAddress(file, host.address));
+    const known = digesters.map(([name, digestsAt]) => [name, digestsAt(host.address, mounted)] as const);
+    const digests: Digests = Object.fromEntries(known.map(([name, [present]]) => [name, present?.digest]));
+    const unmounted = [
+      mountedFile('.env', envText(composeEnv(cluster, host, digests))),
+      mountedFile(APP_ENV, appEnv(cluster, host)),
+      mountedFile('docker-compose.yml', text),
+    ];
+    const files = [...mounted, ...unmounted].sort((a, b) => (a.path < b.path ? -1 : 1));
+    return { files, compiled: compiledHost(cluster, host, files, digests, shared), known };
   };
 }
 

@@ -1,7 +1,7 @@
 import type { ClusterJson, ServiceName } from '../contract/cluster-json.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
 import { CHANGES, type Change, forcedRestarts, kindOf } from './next-restart.ts';
-import { effectDigest, isDigestOf010, type ServiceTexts, serviceDigest } from './service-digest.ts';
+import { addressIn, effectDigests, isDigestOf010, type ServiceTexts, serviceDigests } from './service-digest.ts';
 import { beName } from './service-folders.ts';
 import { sha256 } from './sha256.ts';
 import { canonical, type Wishes } from './wish.ts';
@@ -93,15 +93,18 @@ function marked(name: ServiceName, digest: string): string {
   return forced.length === 0 ? digest : sha256(`${digest} ${forced}`);
 }
 
-/** Returns what this release gives to a service with these texts. */
-const given = (texts: ServiceTexts, release: string): Pick<Known, 'digest' | 'effect'> => ({
-  digest: marked(texts.name, serviceDigest(texts)),
-  effect: marked(texts.name, effectDigest(texts, release)).slice(0, 16),
-});
+/** Returns what this release gives to a service with these texts, on a machine with any address. */
+function given(texts: ServiceTexts, release: string): (address: string) => Pick<Known, 'digest' | 'effect'> {
+  const [digestAt, effectAt] = [serviceDigests(texts), effectDigests(texts, release)];
+  return address => ({
+    digest: marked(texts.name, digestAt(address)),
+    effect: marked(texts.name, effectAt(address)).slice(0, 16),
+  });
+}
 
 /** Whether a container with this digest has everything that these texts say. */
 export function standsFor(digest: string, texts: ServiceTexts, release: string, known: readonly Known[]): boolean {
-  const now = given(texts, release);
+  const now = given(texts, release)(addressIn(texts));
   return (
     digest === now.digest ||
     known.some(one => one.digest === digest && one.effect === now.effect) ||
@@ -109,27 +112,47 @@ export function standsFor(digest: string, texts: ServiceTexts, release: string, 
   );
 }
 
-/** Returns the digest of a service, followed by earlier ones that an edit may bring back. */
-export function digestsOf(cluster: Cluster, host: Host, texts: ServiceTexts, before: Before): readonly Known[] {
+/**
+ * Returns the digest of a service, followed by earlier ones that an edit may bring back.
+ * @param files those that the machine with this address mounts
+ */
+export type DigestsAt = (address: string, files: ServiceTexts['files']) => readonly Known[];
+
+/** Prepares the digests of a service for all machines that differ from this one only in their address. */
+export function digestsOf(cluster: Cluster, host: Host, texts: ServiceTexts, before: Before): DigestsAt {
   const { name } = texts;
-  const now = { ...given(texts, cluster.version), wish: '-' };
-  const wish = before.wishes.get(host.address);
+  const givenAt = given(texts, cluster.version);
+  const wishAt = wished(cluster, host, texts, before.wishes);
+  return (address, files) => {
+    const { digest, effect } = givenAt(address);
+    const wish = wishAt(address);
+    const key = `${address} ${name}`;
+    const known = before.known.get(key);
+    if (known !== undefined) return keepDigest(known, { digest, effect, wish });
+    const last = before.digests.get(key);
+    const isOf010 = last !== undefined && last !== digest && isDigestOf010(last, { ...texts, files });
+    return [{ digest: isOf010 ? last : digest, effect, wish, earlier: isOf010 }];
+  };
+}
+
+/** Returns the wish of a service by the address of its machine; `-` for none. */
+function wished(
+  cluster: Cluster,
+  host: Host,
+  { name, shared }: ServiceTexts,
+  wishes: Wishes,
+): (address: string) => string {
   // Nobody waits for the next restart of a tool, so these take over at once whatever changes.
-  if (wish !== undefined && kindOf(name) !== null) {
-    const { images, fe_ports } = cluster;
-    const ports = host.be.find(({ index }) => beName(index) === name)?.ports;
-    const others = [kindOf(name) === 'fe' ? images.fe : images.be, fe_ports, ports];
-    // The text of `canonical([wish, ...others])`, whose end most machines share.
-    const end = texts.shared.once('wish', JSON.stringify(others), () => canonical(others).slice(1));
-    const wished = sha256(`["${wish}",${end}`);
-    now.wish = marked(name, wished).slice(0, 16);
-  }
-  const key = `${host.address} ${name}`;
-  const known = before.known.get(key);
-  if (known !== undefined) return keepDigest(known, now);
-  const digest = before.digests.get(key);
-  const isOf010 = digest !== undefined && digest !== now.digest && isDigestOf010(digest, texts);
-  return [isOf010 ? { ...now, digest, earlier: true } : { ...now, earlier: false }];
+  if (kindOf(name) === null) return () => '-';
+  const { images, fe_ports } = cluster;
+  const ports = host.be.find(({ index }) => beName(index) === name)?.ports;
+  const others = [kindOf(name) === 'fe' ? images.fe : images.be, fe_ports, ports];
+  // The text of `canonical([wish, ...others])`, whose end most machines share.
+  const end = shared.once('wish', JSON.stringify(others), () => canonical(others).slice(1));
+  return address => {
+    const wish = wishes.get(address);
+    return wish === undefined ? '-' : marked(name, sha256(`["${wish}",${end}`)).slice(0, 16);
+  };
 }
 
 /** @param json the last cluster.json of any release */

@@ -31,11 +31,24 @@ const CAPACITY = /,capacity:\d+/g;
  * Returns the digest of a service that is new or has changed. It covers the service's definition as Compose renders it,
  * the files that it mounts, and its env without the identity keys, all of them in the form of release 0.2.0.
  */
-export const serviceDigest = (of: ServiceTexts): string =>
+export const serviceDigest = (of: ServiceTexts): string => serviceDigests(of)(addressIn(of));
+
+/** Returns the digest for a machine whose texts differ only in this address. */
+export type DigestAt = (address: string) => string;
+
+export const serviceDigests = (of: ServiceTexts): DigestAt =>
   hashed(of, 'service', any => covered(any, rendered(any), (path, text) => of.shared.fileDigest(path, text)));
 
 /** The only line in which the files of equal machines differ. */
 const OWN_ADDRESS = /^HOST_IP=([\w.:-]+)$/m;
+
+/** Returns the address of the machine; '' for a service without an env file. */
+export const addressIn = ({ name, files }: ServiceTexts): string =>
+  OWN_ADDRESS.exec(files.find(file => file.services.includes(name) && ENV_FILE.test(file.path))?.text ?? '')?.[1] ?? '';
+
+/** Returns a mounted file as an equal machine with this address has it. */
+export const atAddress = (file: MountedFile, address: string): MountedFile =>
+  ENV_FILE.test(file.path) ? { ...file, text: file.text.replace(OWN_ADDRESS, () => `HOST_IP=${address}`) } : file;
 
 /** Stands for it. A definition may hold the same text, but the env file comes last, and cannot. */
 const ANY_ADDRESS = 'HOST_IP=<any>';
@@ -45,19 +58,19 @@ const ANY_ADDRESS = 'HOST_IP=<any>';
  * @param what with these texts, everything that the made one depends on
  * @param make must keep the line with the address as it is
  */
-function hashed(of: ServiceTexts, what: string, make: (of: ServiceTexts) => string): string {
+function hashed(of: ServiceTexts, what: string, make: (of: ServiceTexts) => string): DigestAt {
   const { name, definition, shared } = of;
   const own = of.files.filter(file => file.services.includes(name));
   const env = own.find(({ path }) => ENV_FILE.test(path));
   const [line] = OWN_ADDRESS.exec(env?.text ?? '') ?? [];
-  if (env === undefined || line === undefined) return sha256(make(of));
+  if (env === undefined || line === undefined) return () => sha256(make(of));
   const any = { ...env, text: env.text.replace(line, ANY_ADDRESS) };
   const texts = own.map(file => [file.path, file === env ? any.text : shared.sha256(file.text)]);
   const made = shared.once(definition, JSON.stringify([what, name, of.env, of.deploy_dir, texts]), () =>
     make({ ...of, files: own.map(file => (file === env ? any : file)) }),
   );
   const at = made.lastIndexOf(ANY_ADDRESS);
-  return sha256(made.slice(0, at) + line + made.slice(at + ANY_ADDRESS.length));
+  return address => sha256(`${made.slice(0, at)}HOST_IP=${address}${made.slice(at + ANY_ADDRESS.length)}`);
 }
 
 /** Whether release 0.1.0 gave this digest to a service with these settings. */
@@ -97,7 +110,7 @@ const rendered = ({ definition, env, deploy_dir }: ServiceTexts): string =>
  * have no effect.
  * @param release of StarRocks, which decides about defaults
  */
-export const effectDigest = (of: ServiceTexts, release: string): string =>
+export const effectDigests = (of: ServiceTexts, release: string): DigestAt =>
   hashed(of, `effect on ${release}`, any => effect(any, release));
 
 function effect(of: ServiceTexts, release: string): string {

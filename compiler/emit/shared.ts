@@ -2,7 +2,6 @@ import { keepalivedServices } from '../clients/keepalived.ts';
 import { proxyServices } from '../clients/proxy.ts';
 import type { ServiceName } from '../contract/cluster-json.ts';
 import type { Host } from '../model/cluster.ts';
-import { toolsOf } from '../monitoring/tool-kinds.ts';
 import { toolServices } from '../monitoring/tools.ts';
 import { composeServices, composeText } from './compose.ts';
 import { fileDigest } from './forms-of-0.2.0.ts';
@@ -17,17 +16,10 @@ export interface Shape {
 /** Renders each shape once and hashes each text once, because thousands of hosts have only a few shapes. */
 export class Shared {
   readonly #shapes = new Map<string, Shape>();
-  readonly #ofSettings = new Map<string, Shape>();
   readonly #digests = new Map<string, string>();
   readonly #texts = new Map<string, Map<string, string>>();
 
   shape(host: Host): Shape {
-    // Only tools have the address of their host in their definitions.
-    const settings = toolsOf(host).length > 0 ? host : { ...host, address: '', ssh: null };
-    return remembered(this.#ofSettings, JSON.stringify(settings), () => this.#shapeOf(host));
-  }
-
-  #shapeOf(host: Host): Shape {
     const services = [
       ...composeServices(host),
       ...toolServices(host),
@@ -69,7 +61,8 @@ export class Shared {
 export const definitionOf = (service: object): string =>
   JSON.stringify(service, (key, value) => (key === 'starrocks-ha.digest' ? undefined : value));
 
-function remembered<T>(map: Map<string, T>, key: string, make: () => T): T {
+/** Returns the value of a key, and makes it if the map has none. */
+export function remembered<T>(map: Map<string, T>, key: string, make: () => T): T {
   const there = map.get(key);
   if (there !== undefined) return there;
   const made = make();

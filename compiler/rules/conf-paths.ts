@@ -7,15 +7,18 @@ import { text } from '../source/node.ts';
 import { isCompiled, LONGEST_VALUE } from './conf.ts';
 import { confFolder, containerFiles, takesFile } from './container-files.ts';
 import type { Draft } from './draft.ts';
+import { checkEachHost } from './each-host.ts';
 
 type Kind = 'fe' | 'be';
 
 /** Refuses paths that a container does not have. StarRocks would not start, or write into the container's own disk. */
-export const checkConfPaths = ({ hosts, starrocks: { version } }: Draft): Finding[] =>
-  hosts.flatMap(({ fe_conf, fe_files, be_conf, be_files }) => [
+export const checkConfPaths = (draft: Draft): Finding[] =>
+  checkEachHost(draft, ({ fe_conf, fe_files, be_conf, be_files }) => [
     // With its own default, an FE does the same as without the line.
     ...checkLines(
-      fe_conf.filter(({ name, value }) => isFeDefault(name, text(value)?.value ?? '', version?.value ?? '') !== true),
+      fe_conf.filter(
+        ({ name, value }) => isFeDefault(name, text(value)?.value ?? '', draft.starrocks.version?.value ?? '') !== true,
+      ),
       fe_files,
       'fe',
     ),
@@ -23,8 +26,8 @@ export const checkConfPaths = ({ hosts, starrocks: { version } }: Draft): Findin
   ]);
 
 /** Warns of files that JVM options name and that a container does not have. A JVM may start and work without them. */
-export const checkJavaPaths = ({ hosts }: Draft): Finding[] =>
-  hosts.flatMap(host =>
+export const checkJavaPaths = (draft: Draft): Finding[] =>
+  checkEachHost(draft, host =>
     (['fe', 'be'] as const).flatMap((kind): Finding[] => {
       const written = host[`${kind}_java_options`];
       if (written === undefined || (kind === 'fe' ? host.fe === null : host.be.length === 0)) return [];

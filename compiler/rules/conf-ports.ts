@@ -3,6 +3,7 @@ import type { Lines } from '../schema/settings.ts';
 import { integer } from '../source/node.ts';
 import type { Placed } from '../source/span.ts';
 import type { Draft } from './draft.ts';
+import { checkEachHost } from './each-host.ts';
 
 /** Ports that StarRocks opens only if a conf file says so (Config.java, config.h), by their names there. */
 export type ConfPorts = Readonly<Record<string, Placed<number>>>;
@@ -35,8 +36,8 @@ const portsAmong = (lines: Lines, names: readonly string[]): ConfPorts =>
 const HIGHEST = 65_535;
 
 /** Refuses what is not a port. */
-export const checkConfPorts = ({ hosts }: Draft): Finding[] =>
-  hosts.flatMap(({ fe_conf, be_conf }) => [...checkLines(fe_conf, ofFe), ...checkLines(be_conf, ofBe)]);
+export const checkConfPorts = (draft: Draft): Finding[] =>
+  checkEachHost(draft, ({ fe_conf, be_conf }) => [...checkLines(fe_conf, ofFe), ...checkLines(be_conf, ofBe)]);
 
 const checkLines = (lines: Lines, names: readonly string[]): Finding[] =>
   lines.flatMap(({ name, value }): Finding[] => {

@@ -2,6 +2,7 @@ import type { Finding } from '../diagnostics/finding.ts';
 import type { Lines } from '../schema/settings.ts';
 import { text } from '../source/node.ts';
 import type { Draft } from './draft.ts';
+import { checkEachHost } from './each-host.ts';
 import { CHANGE_IT } from './password.ts';
 import { isKeyOfAws, isVariable, ofConf, ofEnvironment, variableFor } from './secret-conf.ts';
 
@@ -18,8 +19,8 @@ export const secretLines = (secrets: Lines): Record<string, string> =>
 export const secretVariables = (secrets: Lines): Record<string, string> =>
   Object.fromEntries(secrets.map(({ name, value }) => [variableOf(name), text(value)?.value ?? '']));
 
-export const checkConfSecrets = ({ hosts }: Draft): Finding[] =>
-  hosts.flatMap(({ fe_conf, fe_env, fe_secrets, be_conf, be_env, be_secrets }) => [
+export const checkConfSecrets = (draft: Draft): Finding[] =>
+  checkEachHost(draft, ({ fe_conf, fe_env, fe_secrets, be_conf, be_env, be_secrets }) => [
     ...checkSecrets(ofConf(fe_secrets), fe_conf, 'fe_conf'),
     ...checkSecrets(ofEnvironment(fe_secrets), fe_env, 'fe_env'),
     ...checkSecrets(ofConf(be_secrets), be_conf, 'be_conf'),

@@ -5,6 +5,7 @@ import type { ContainerFile } from '../model/cluster.ts';
 import type { Lines } from '../schema/settings.ts';
 import { text } from '../source/node.ts';
 import type { Draft } from './draft.ts';
+import { checkEachHost } from './each-host.ts';
 import { hasSecret, inGit } from './secret-conf.ts';
 
 type Kind = 'fe' | 'be' | 'alertmanager';
@@ -29,8 +30,8 @@ export const containerFiles = (entries: Lines, kind: Kind): ContainerFile[] =>
     return [{ target, source: `./files/${kind}/${path}`, text: written }];
   });
 
-export const checkContainerFiles = ({ hosts }: Draft): Finding[] =>
-  hosts.flatMap(({ fe_files, be_files }) => [...checkEntries(fe_files, 'fe'), ...checkEntries(be_files, 'be')]);
+export const checkContainerFiles = (draft: Draft): Finding[] =>
+  checkEachHost(draft, ({ fe_files, be_files }) => [...checkEntries(fe_files, 'fe'), ...checkEntries(be_files, 'be')]);
 
 /** Tells whether `fe_files` or `be_files` takes a file or folder of the machine for a path in the container. */
 export const takesFile = (kind: Kind, target: string, source: string): boolean =>

@@ -3,10 +3,11 @@ import { definitions } from '../schema/cluster-yaml.ts';
 import { valueText } from '../schema/settings.ts';
 import type { Placed } from '../source/span.ts';
 import type { Draft, DraftHost } from './draft.ts';
+import { checkEachHost } from './each-host.ts';
 
 /** Refuses CPUs, users and limits of the right form with which a container or its node does not start. */
-export const checkContainerLimits = ({ hosts }: Draft): Finding[] =>
-  hosts.flatMap(host => [
+export const checkContainerLimits = (draft: Draft): Finding[] =>
+  checkEachHost(draft, host => [
     ...checkSet(host.resources.memory_nodes, NUMA_NODES),
     ...host.be.flatMap(({ cpuset, memory_nodes }) => [
       ...checkSet(cpuset, CPUS),

@@ -1,6 +1,7 @@
 import type { Finding, Reason } from '../diagnostics/finding.ts';
 import type { Lines } from '../schema/settings.ts';
 import type { Draft } from './draft.ts';
+import { checkEachHost } from './each-host.ts';
 import { checkSecretNames, ofEnvironment } from './secret-conf.ts';
 
 /** The keys of cluster.yaml that hold environment variables. */
@@ -53,8 +54,8 @@ export const isReserved = (name: string): boolean => reasonAgainst(name, 'fe_env
 /** `fe_secrets` refuses the others too, so no hint may send them there. */
 const allowed = (variables: Lines): Lines => variables.filter(({ name }) => !isReserved(name));
 
-export const checkEnvironment = ({ hosts }: Draft): Finding[] =>
-  hosts.flatMap(({ fe_env, be_env, fe_secrets, be_secrets }) => [
+export const checkEnvironment = (draft: Draft): Finding[] =>
+  checkEachHost(draft, ({ fe_env, be_env, fe_secrets, be_secrets }) => [
     ...checkVariables(fe_env, 'fe_env'),
     ...checkSecretNames(allowed(fe_env), 'fe_secrets'),
     ...checkVariables(be_env, 'be_env'),

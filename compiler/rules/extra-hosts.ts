@@ -3,12 +3,13 @@ import type { Finding } from '../diagnostics/finding.ts';
 import { text } from '../source/node.ts';
 import { meantAddress } from './address-slip.ts';
 import type { Draft } from './draft.ts';
+import { checkEachHost } from './each-host.ts';
 
 const isIp = (written: string): boolean => isIpv4(written) || shortIpv6(written) !== undefined;
 
 /** Checks the lines that the containers get in /etc/hosts. */
-export const checkExtraHosts = ({ hosts }: Draft): Finding[] =>
-  hosts.flatMap(({ extra_hosts }) =>
+export const checkExtraHosts = (draft: Draft): Finding[] =>
+  checkEachHost(draft, ({ extra_hosts }) =>
     extra_hosts.flatMap(({ name, key, value }): Finding[] => {
       const address = text(value)?.value ?? '';
       const refuse = (at: Finding['at'], message: string, hint: string): Finding[] => [

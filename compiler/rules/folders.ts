@@ -6,6 +6,7 @@ import { beLabel } from '../ports/names.ts';
 import type { Placed, Span } from '../source/span.ts';
 import { isLoopback } from './addresses.ts';
 import { type Draft, type DraftHost, onHost } from './draft.ts';
+import { checkEachHost } from './each-host.ts';
 import { sizeOf } from './size.ts';
 
 type FolderName = keyof DraftHost['folders'];
@@ -46,7 +47,7 @@ export function checkFolders(draft: Draft): Finding[] {
   const sandbox = draft.hosts.every(({ address, ssh }) =>
     isLoopback((isName(address?.value ?? '') ? ssh.ssh_host : address)?.value ?? ''),
   );
-  return draft.hosts.flatMap(host => checkHost(host, sandbox));
+  return checkEachHost(draft, host => checkHost(host, sandbox));
 }
 
 /** Returns the folder of a BE instance, where cluster.yaml names one for all of them: `/log/be`, `/log/be-1` …, `/log/be-cn`. */

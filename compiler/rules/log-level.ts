@@ -1,14 +1,18 @@
 import type { Finding } from '../diagnostics/finding.ts';
 import { type Lines, valueText } from '../schema/settings.ts';
 import type { Draft } from './draft.ts';
+import { checkEachHost } from './each-host.ts';
 
 /** The levels that each of them knows (Log4jConfig.java, logconfig.cpp); it does not start with another one. */
 const ofFe = ['DEBUG', 'INFO', 'WARN', 'ERROR', 'FATAL'];
 const ofBe = ['INFO', 'WARNING', 'ERROR', 'FATAL'];
 
 /** Refuses a log level that only the other kind of node knows: `WARN` is for FEs, and `WARNING` for BEs. */
-export const checkLogLevel = ({ hosts }: Draft): Finding[] =>
-  hosts.flatMap(({ fe_conf, be_conf }) => [...checkLines(fe_conf, 'FE', ofFe), ...checkLines(be_conf, 'BE', ofBe)]);
+export const checkLogLevel = (draft: Draft): Finding[] =>
+  checkEachHost(draft, ({ fe_conf, be_conf }) => [
+    ...checkLines(fe_conf, 'FE', ofFe),
+    ...checkLines(be_conf, 'BE', ofBe),
+  ]);
 
 const checkLines = (lines: Lines, node: 'FE' | 'BE', levels: readonly string[]): Finding[] =>
   lines.flatMap((line): Finding[] => {

@@ -1,6 +1,7 @@
 import type { Finding } from '../diagnostics/finding.ts';
 import { type Line, type Lines, valueText } from '../schema/settings.ts';
 import type { Draft } from './draft.ts';
+import { checkEachHost } from './each-host.ts';
 
 interface Form {
   readonly pattern: RegExp;
@@ -31,8 +32,8 @@ const rollMode: Form = {
 };
 
 /** Checks how long the logs stay, and warns where a setting has no effect. */
-export const checkLogRetention = ({ hosts }: Draft): Finding[] =>
-  hosts.flatMap(({ fe_conf, be_conf }) => [...ofFes(fe_conf), ...ofBes(be_conf)]);
+export const checkLogRetention = (draft: Draft): Finding[] =>
+  checkEachHost(draft, ({ fe_conf, be_conf }) => [...ofFes(fe_conf), ...ofBes(be_conf)]);
 
 const ofFes = (lines: Lines): Finding[] =>
   lines.flatMap(line => {

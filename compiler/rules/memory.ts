@@ -3,6 +3,7 @@ import { optionsIn } from '../emit/conf.ts';
 import { beLabel } from '../ports/names.ts';
 import type { Placed } from '../source/span.ts';
 import { type Draft, type DraftHost, onHost } from './draft.ts';
+import { checkEachHost } from './each-host.ts';
 import { gibibyte, mebibyte, parsePercentage, parseSize, renderSize, sizeOf } from './size.ts';
 
 /** The memory of a machine, divided among its services. */
@@ -31,8 +32,8 @@ export function planMemory(host: DraftHost): MemoryPlan {
   return total === undefined ? planWithoutTotal(host) : planWithTotal(host, total);
 }
 
-export function checkMemory({ hosts }: Draft): Finding[] {
-  return hosts.flatMap(host => {
+export function checkMemory(draft: Draft): Finding[] {
+  return checkEachHost(draft, host => {
     const total = sizeOf(host.resources.memory);
     const tiny = checkLeast(host);
     if (tiny.length > 0) return tiny;

@@ -56,8 +56,11 @@ const settledBefore = new WeakMap<object, Map<SchemaNode, unknown>>();
 
 /** Returns what was found for this object before, or finds it. */
 function once<T>(before: WeakMap<object, Map<SchemaNode, T>>, of: object, schema: SchemaNode, find: () => T): T {
-  const found = before.get(of) ?? new Map<SchemaNode, T>();
-  before.set(of, found);
+  let found = before.get(of);
+  if (found === undefined) {
+    found = new Map<SchemaNode, T>();
+    before.set(of, found);
+  }
   if (!found.has(schema)) found.set(schema, find());
   return found.get(schema) as T;
 }
@@ -122,14 +125,19 @@ export const linesText = (lines: Lines): Record<string, string> =>
 
 /** Fills in the defaults. */
 export function settle<N extends SchemaNode>(schema: N, values: Read<N>): Settled<N> {
-  return settleNode(schema, values) as Settled<N>;
+  return settleOwn(schema, values) as Settled<N>;
 }
 
 function settleNode(reference: SchemaNode, values: unknown): unknown {
+  if (typeof values !== 'object' || values === null) return settleOwn(reference, values);
+  return once(settledBefore, values, reference, () => settleOwn(reference, values));
+}
+
+function settleOwn(reference: SchemaNode, values: unknown): unknown {
   const { properties, items: item, default: standard = null } = resolve(reference);
   if (properties !== undefined) {
     const read = values as Record<string, unknown>;
-    return once(settledBefore, read, reference, () => mapped(properties, (inner, key) => settleNode(inner, read[key])));
+    return mapped(properties, (inner, key) => settleNode(inner, read[key]));
   }
   if (Array.isArray(values)) return item === undefined ? linesText(values) : values.map(one => settleNode(item, one));
   return (values as Placed<unknown> | undefined)?.value ?? standard;
@@ -137,6 +145,7 @@ function settleNode(reference: SchemaNode, values: unknown): unknown {
 
 function mapped(of: Readonly<Record<string, SchemaNode>>, value: (inner: SchemaNode, key: string) => unknown): object {
   const values: Record<string, unknown> = {};
-  for (const [key, inner] of Object.entries(of)) values[key] = value(inner, key);
-  return values;
+  for (const key in of) values[key] = value(of[key] as SchemaNode, key);
+  // V8 keeps an object that has grown key by key as a hash table, and reads a copy of it much faster.
+  return { ...values };
 }
