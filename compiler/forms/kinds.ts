@@ -149,10 +149,10 @@ const kinds = {
   owner: [['([0-9]+)(?: *: *([0-9]+))?', ([user, group]) => (group === undefined ? user : `${user}:${group}`)]],
   registry: [
     [
-      '(docker://|https?://)?([^/ ]+)((?:/[^/ ]+)*)/?',
+      '(docker://|https?://)?([^/ ]+)((?:/[^/ ]+)*)(/)?',
       // In a URL, `/v2` may be where every registry has its API, or a folder.
-      ([scheme, server = '', folder = '']) =>
-        scheme !== undefined && /^\/v2(\/|$)/.test(folder) ? undefined : `${server}${folder.toLowerCase()}`,
+      ([scheme, server = '', folder = '', slash]) =>
+        (scheme ?? slash) !== undefined && /^\/v2(\/|$)/.test(folder) ? undefined : `${server}${folder.toLowerCase()}`,
     ],
   ],
 } satisfies Readonly<Record<string, readonly Form[]>>;

@@ -22,6 +22,7 @@ describe('a text outside of the grammar of its kind', () => {
     ['a user and a group with a blank between them', withHost('run_as: 1000 1000'), 'Write `"1000:1000"`'],
     ['servers with a blank between them', withLine('kafka_host: a:9092 b:9092'), 'commas between them'],
     ['an address with a blank between digits', fourth('192.168.1.1 4'), 'neither an IP address nor'],
+    ['the API of a registry', withLine('images: { registry: mirror.internal/v2/ }'), 'A registry is written as'],
     ['a time as a clock shows it', withLine('timeouts: { drain: 1:30 }'), 'a time with units'],
     ['a network', fourth('192.168.1.16/28'), 'is a network'],
     ['the last address of a network', fourth('192.168.1.31/28'), 'is a network'],
