@@ -66,7 +66,7 @@ export const codes = {
   W_VERSION_UNTRIED: 'Version not tried',
   W_IMAGE_SERVICE: 'Image of another service',
   W_IMAGE_VERSION: 'Image of another version',
-  W_SHARED_DATA: 'Compute node that may not be wanted',
+  W_SHARED_DATA: 'Doubtful setting for object storage',
   W_STORAGE_CAPACITY: 'Capacity without effect',
   W_PORT_OF_CLIENTS: 'Port that an outgoing connection may have',
   W_PORTS: 'Ports without effect',

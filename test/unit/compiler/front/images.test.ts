@@ -20,6 +20,12 @@ describe('a registry', () => {
     expect(login).toBeUndefined();
   });
 
+  it('may have an IPv6 address, in brackets', () => {
+    const { names } = imagesOf('{ registry: "[fd00::5]:5000", be: "[fd00::6]/be:3.3.18" }');
+    expect(names.slice(0, 2)).toEqual(['[fd00::5]:5000/starrocks/fe-ubuntu:3.3.18', '[fd00::6]/be:3.3.18']);
+    expect(diagnose(withLine('images: { registry: "[fd00:5]:5000" }'))).toEqual([expect.stringContaining('neither')]);
+  });
+
   it('gets the login, whose password is a variable; without a registry, Docker Hub does', () => {
     const login = 'login: { user: ci, password: REGISTRY_TOKEN }';
     const wanted = { user: 'ci', password_env: 'REGISTRY_TOKEN' };
