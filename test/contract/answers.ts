@@ -38,7 +38,9 @@ export async function askContract(cluster: LabCluster, free: string): Promise<Ex
   const general = (text: string): string =>
     Object.entries(addresses)
       .reduce((all, [name, address]) => all.replaceAll(address, `{${name}}`), text)
-      .replace(/_\d{13}\b/g, '_<n>');
+      .replace(/_\d{13}\b/g, '_<n>')
+      // StarRocks names the first table of a hash map.
+      .replace(/\.\w+ requires/, '.<table> requires');
   const exchanges: Exchange[] = [];
   for (const question of QUESTIONS) {
     const sql = question.sql.replace(/\{(\w+)\}/g, (word, name: string) => ids[name] ?? addresses[name] ?? word);

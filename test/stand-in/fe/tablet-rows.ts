@@ -21,8 +21,7 @@ const table = (columns: string, rows: readonly (readonly (string | number)[])[])
 /** The row of SHOW TABLET with an id. */
 export function tabletRow(state: ClusterState, id: number): Table {
   const found = allTablets(state).find(tablet => tablet.id === id);
-  const names =
-    found === undefined ? ['NULL', 'NULL', 'NULL', 'NULL'] : [found.database, found.table, found.table, found.table];
+  const names = found === undefined ? ['', '', '', ''] : [found.database, found.table, found.table, found.table];
   const ids = found === undefined ? [-1, -1, -1, -1] : [found.database_id, found.table_id, PARTITION, INDEX];
   const command = `SHOW PROC '/dbs/${ids[0]}/${ids[1]}/partitions/${ids[2]}/${ids[3]}/${id}';`;
   return table('DbName TableName PartitionName IndexName DbId TableId PartitionId IndexId IsSync DetailCmd', [
