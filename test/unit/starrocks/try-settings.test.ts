@@ -73,6 +73,25 @@ test.each([
   ]);
 });
 
+test('a value that ends the node before it answers is not sent again', async () => {
+  const answer = fe.answer;
+  let isDown = true;
+  fe.answer = sql => (value === '1' && isDown ? 'cut' : answer(sql));
+  const health = (look: number): NodeHealth => {
+    if (look === 1) return { ...well(1), answers: false };
+    if (look === 2) [value, isDown] = ['5000', false];
+    return well(look);
+  };
+  expect([(await problemOf(tried(health))).code, value]).toEqual(['E_SETTING_HARMS', '5000']);
+});
+
+test('a node that stays well gets the values again if the first attempt was cut off', async () => {
+  const answer = fe.answer;
+  fe.answer = sql => (fe.statements.length === 1 ? 'cut' : answer(sql));
+  await tried(well);
+  expect(value).toBe('1');
+});
+
 test('a node of which nothing is known has not stayed well', async () => {
   const { message } = await problemOf(tried(() => ({ row: null, answers: null }), 10));
   expect(message).toMatch(/was not seen well for 3 heartbeats .* It has not recovered yet/);

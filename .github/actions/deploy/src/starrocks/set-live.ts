@@ -15,20 +15,27 @@ export interface SettingAccess extends SqlAccess {
   readonly setAlone?: (values: SetSettings['settings']) => Promise<void>;
 }
 
+/** What has been done to a node so far, also by an attempt that has failed. */
+export interface Given {
+  /** The values that it had instead. */
+  readonly before: Record<string, string>;
+  /** Whether any value went by SQL. */
+  bySql: boolean;
+}
+
 /**
  * Gives settings to a running node, and reads them back there.
  * @param access to the FE itself, or to any FE for a BE
- * @returns the values that it had instead, and whether any of them was changed by SQL
+ * @param given grows with what is done
  * @throws DeployError E_SETTING if the node needs a restart for a setting, E_SETTING_VALUE if it needs another value
  */
 export async function setLive(
   access: SettingAccess,
   statement: SetSettings,
   patience = ELECTION,
-): Promise<{ readonly before: SetSettings['settings']; readonly bySql: boolean }> {
+  given: Given = { before: {}, bySql: false },
+): Promise<void> {
   const names = Object.keys(statement.settings);
-  const before: Record<string, string> = {};
-  let bySql = false;
   await patiently(patience, async () => {
     const { sql } = await login(access);
     try {
@@ -36,14 +43,14 @@ export async function setLive(
       let now = await way.read(names);
       for (const name of missing(now, statement)) {
         const old = now.get(name);
-        if (old !== undefined && QUOTABLE.test(old)) before[name] ??= asWritten(old);
+        if (old !== undefined && QUOTABLE.test(old)) given.before[name] ??= asWritten(old);
       }
       if (access.setAlone !== undefined && missing(now, statement).length > 0) {
         await access.setAlone(statement.settings);
         now = await way.read(names);
       }
       for (const name of missing(now, statement)) {
-        bySql = true;
+        given.bySql = true;
         await set(sql, way, name, statement);
       }
       now = await way.read(names);
@@ -53,7 +60,6 @@ export async function setLive(
       sql.close();
     }
   });
-  return { before, bySql };
 }
 
 /** How settings of one node are read and set. */

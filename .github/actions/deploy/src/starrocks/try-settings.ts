@@ -3,8 +3,8 @@ import { DeployError, orNull } from '../error.ts';
 import type { SetSettings } from '../world/by-sql/settings.ts';
 import { type Node, startTime } from '../world/situation.ts';
 import type { SqlAccess } from './login.ts';
-import type { Patience } from './patience.ts';
-import { type SettingAccess, setLive } from './set-live.ts';
+import { ELECTION, type Patience } from './patience.ts';
+import { type Given, type SettingAccess, setLive } from './set-live.ts';
 
 export type NodeHealth = Pick<Node, 'row' | 'answers'>;
 
@@ -30,13 +30,29 @@ const ONCE: Patience = { limitMs: 0, pauseMs: 0 };
  */
 export async function trySettings(statement: SetSettings, trial: Trial): Promise<void> {
   const first = await trial.look();
-  const { before, bySql } = await setLive(trial.access, statement);
-  const harm = await watch(first, trial);
+  const given: Given = { before: {}, bySql: false };
+  const isGiven = await giveOnce(statement, trial, given);
+  let harm = await watch(first, trial);
+  if (harm === null && !isGiven) {
+    await setLive(trial.access, statement, ELECTION, given);
+    harm = await watch(first, trial);
+  }
   if (harm === null) return;
   trial.progress?.(`it ${harm}, and gets the old values back`);
-  const back = { ...statement, settings: before };
-  if (bySql) await Promise.all(trial.otherFes.map(access => orNull(setLive(access, back, ONCE))));
+  const back = { ...statement, settings: given.before };
+  if (given.bySql) await Promise.all(trial.otherFes.map(access => orNull(setLive(access, back, ONCE))));
   throw harms(statement, harm, await takeBack(back, trial));
+}
+
+/** A value may end the node before it answers. That must lead neither to another try, nor to a restart with that value. */
+async function giveOnce(statement: SetSettings, { access }: Trial, given: Given): Promise<boolean> {
+  try {
+    await setLive(access, statement, ONCE, given);
+    return true;
+  } catch (error) {
+    if (!(error instanceof DeployError) || error.problem.code === 'E_SETTING_VALUE') throw error;
+    return false;
+  }
 }
 
 /** Looks at the node until the limit is over. A run that was cancelled need not wait for that. */
