@@ -85,7 +85,9 @@ it('`deploy` prepares the machines, commits, and ends with the address to connec
       .replace(/\s+/g, ' ')
       .replace(/about \d+ s/, 'about N s')
       .trim();
-  expect(shown?.split('\n…\n').filter(part => !words(text).includes(words(part)))).toEqual([]);
+  // After an answer, the terminal also gets a live view that is erased again.
+  const parts = shown?.split(/\n…\n|(?<=\] y)\n(?!…)/);
+  expect(parts?.filter(part => !words(text).includes(words(part)))).toEqual([]);
   expect(text.trimEnd().split('\n').at(-1)).toBe('To connect: mysql -h 127.0.41.1 -P 9030 -u root');
   for (const at of [0, 1, 2]) {
     expect(changesOn(at)).toMatch(
