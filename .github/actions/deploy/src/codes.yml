@@ -402,12 +402,21 @@ runs:
     E_SETTING:
       means: "A running node did not take a setting."
       do: "Deploy again, which restarts that node."
+    E_SETTING_DRIFT:
+      means: "A running node has another value than its line in `cluster.yaml`, and the run cannot set it back without a restart."
+      do: "Run `npm run repair -- restart`, or write the running value into `cluster.yaml`."
+    E_SETTING_HARMS:
+      means: "The node that got a live setting first stopped answering, missed heartbeats or restarted. The run took the value back, and changed no conf file."
+      do: "Take the change out of `cluster.yaml`. If the node's log shows another cause, deploy again."
     E_SETTING_VALUE:
       means: "A node refuses the value of a setting, and would not start with it. It keeps the old one."
       do: "Write another value into `cluster.yaml`."
     E_STORAGE:
       means: "A bucket cannot be written or read, or lacks an object."
       do: "Create the bucket, or correct the keys and the endpoint. Look for lifecycle rules."
+    E_VARIABLE:
+      means: "StarRocks lacks a variable of `variables`, refuses its value, or shows it in another form. All variables keep their old values."
+      do: "Correct the line as the message says."
     E_VERIFY:
       means: "After the run, something is not as declared. The message says what was expected and what was found."
       do: "Run `npm run repair -- diagnose`."
@@ -730,14 +739,17 @@ warnings:
       means: "There are more replicas than machines with a BE, and each replica needs its own machine."
       do: "Lower `default_replication_num`, or add hosts."
     W_SHARED_DATA:
-      means: "With `shared_data`, a host gets a compute node despite `be: none`."
-      do: "Write `cn: none`, or `cn: true` to keep it."
+      means: "With `shared_data`, a host gets a compute node despite `be: none`. Or `shared_data.location` has a folder that is `.`, `..` or empty."
+      do: "Write `cn: none`, or `cn: true` to keep it. Write the plain path before the first deploy; a running cluster must keep its location."
     W_STORAGE_CAPACITY:
       means: "StarRocks ignores `capacity`, and uses the whole disk."
       do: "Use a partition, or set `storage_flood_stage_left_capacity_bytes` in `be_conf`."
     W_USER_NAME:
       means: "The user differs from `root` only in its capitals, so it is another user."
       do: "Write `root`."
+    W_VARIABLE:
+      means: "A name under `variables` is misspelt, or is a key of `fe.conf` or `be.conf`."
+      do: "Write the suggested name, or move the line to `fe_conf` or `be_conf`."
     W_VERSION_UNTRIED:
       means: "The release is older than the oldest tested one."
       do: "Use a newer one for a new cluster."
