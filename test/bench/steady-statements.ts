@@ -14,39 +14,45 @@ const EACH_MS = 1000 / 3;
 const ANSWER_MS = 20_000;
 const frontends = process.argv.slice(2);
 
-/** Stays with one FE while that takes connections, as a driver does that knows all of them. */
-function anyFrontend(): <T>(open: (host: string) => Promise<T>) => Promise<T> {
-  let turn = 0;
-  return async open => {
+/** Stays with one FE until a connection to it breaks, as a driver does that knows all of them. */
+class Frontends {
+  #turn = 0;
+
+  async open<T>(connect: (host: string) => Promise<T>): Promise<T> {
     for (let left = frontends.length; ; left -= 1) {
       try {
-        return await open(frontends[turn % frontends.length] ?? '');
+        return await connect(frontends[this.#turn % frontends.length] ?? '');
       } catch (error) {
-        turn += 1;
+        this.leave();
         if (left === 1 || (error as NodeJS.ErrnoException).code !== 'ECONNREFUSED') throw error;
       }
     }
-  };
+  }
+
+  leave(): void {
+    this.#turn += 1;
+  }
 }
 
 /** Keeps its connection until that breaks, as a pool does. */
 function session(): (sql: string) => Promise<void> {
-  const atAnyFrontend = anyFrontend();
+  const any = new Frontends();
   let connection: Connection | null = null;
+  const drop = (broken: Connection): void => {
+    broken.destroy();
+    if (connection !== broken) return;
+    connection = null;
+    any.leave();
+  };
   const connect = async (host: string): Promise<Connection> => {
     const opened = await createConnection({ host, port: 9030, user: 'root', connectTimeout: ANSWER_MS });
-    opened.on('error', () => {
-      if (connection === opened) connection = null;
-    });
-    return opened;
+    return opened.on('error', () => drop(opened));
   };
   return async sql => {
-    connection ??= await atAnyFrontend(connect);
-    await connection.query({ sql, timeout: ANSWER_MS }).catch(error => {
-      if (error.sqlMessage === undefined) {
-        connection?.destroy();
-        connection = null;
-      }
+    connection ??= await any.open(connect);
+    const used = connection;
+    await used.query({ sql, timeout: ANSWER_MS }).catch(error => {
+      if (error.sqlMessage === undefined) drop(used);
       throw error;
     });
   };
@@ -69,10 +75,10 @@ async function put(
 }
 
 function loader(): (row: number) => Promise<void> {
-  const atAnyFrontend = anyFrontend();
+  const any = new Frontends();
   return async row => {
     const path = `/api/${CLIENT_DATABASE}/stock/_stream_load`;
-    const first = await atAnyFrontend(host => put(`http://${host}:8030${path}`, `${row}\n`));
+    const first = await any.open(host => put(`http://${host}:8030${path}`, `${row}\n`));
     const { answer } = first.location === undefined ? first : await put(first.location, `${row}\n`);
     const { Status, Message } = JSON.parse(answer);
     if (Status !== 'Success' && Status !== 'Publish Timeout') throw new Error(Message ?? answer);
