@@ -1,5 +1,6 @@
+import { kindOf } from '#compiler/emit/next-restart.ts';
 import type { Operation } from '../world/operation.ts';
-import type { Action, Step } from '../world/step.ts';
+import { type Action, RESTARTS, type Step } from '../world/step.ts';
 import type { Wave } from './plan.ts';
 
 /** The expected time of one step, in seconds after the start of the plan. */
@@ -69,12 +70,26 @@ const TRIAL = 15;
 
 const isTrial = (one: Operation): boolean => one.kind === 'sql' && 'trial' in one.statement;
 
+/**
+ * A real BE leaves for 1 s, waits 3 s for a heartbeat, and exits in 9 s. It starts sooner than an FE, but under writes its
+ * replicas then need 4 to 7 s to catch up, before the next one may stop.
+ */
+const BE_EXIT = 13;
+
+const restartsBackend = ({ action, service }: Pick<Step, 'action' | 'service'>): boolean =>
+  RESTARTS.has(action) && service !== null && kindOf(service) === 'be';
+
 /** Bytes that a busy machine copies in a second from one disk to another. */
 const COPIED = 100 * 2 ** 20;
 
 /** Returns the expected seconds of one step on a node with little data. Only the time of a copy is by the data. */
-export const expectedSeconds = ({ action, operations }: Pick<Step, 'action' | 'operations'>): number =>
+export const expectedSeconds = ({
+  action,
+  service,
+  operations,
+}: Pick<Step, 'action' | 'service' | 'operations'>): number =>
   SECONDS[action] +
+  (restartsBackend({ action, service }) ? BE_EXIT : 0) +
   (operations.some(operation => 'graceful' in operation) ? GRACEFUL_EXIT : 0) +
   (operations.some(isTrial) ? TRIAL : 0) +
   operations.reduce((sum, one) => sum + (one.kind === 'copyData' ? Math.round((one.bytes ?? 0) / COPIED) : 0), 0);
