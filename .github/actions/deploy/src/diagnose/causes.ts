@@ -228,7 +228,7 @@ export const causes: readonly Cause[] = [
     code: 'D_WRONG_MODE',
     recognise: only('fe', inLog(/The FQDN of the parsed address/i)),
     cause: 'It was started with another host type (IP or FQDN) than the one in its metadata.',
-    todo: 'This tool runs FEs in IP mode; move a cluster in FQDN mode to IP mode first.',
+    todo: 'Write its `host` in cluster.yaml as SHOW FRONTENDS has it: a name for FQDN mode, an address for IP mode.',
   },
   {
     code: 'D_SECOND_CLUSTER',

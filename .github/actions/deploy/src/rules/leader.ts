@@ -83,7 +83,7 @@ export function refuseLostMajority(v: View): Next | null {
     first,
     'E_MAJORITY_LOST',
     `No leader answers, and ${wiped.length} of ${voters.length} followers have lost their metadata: ${names}.`,
-    'Mount their disks again. If the data is lost, follow StarRocks’ metadata recovery by hand: start the FE with the newest journal once with bdbje_reset_election_group = true in fe.conf, then remove that line. After that, deploy again: the others join it. If no FE has any, `npm run restore -- --metadata` brings that of a backup.',
+    'Mount their disks again. If the data is lost, follow StarRocks’ metadata recovery by hand: start the FE with the newest journal once with bdbje_reset_election_group = true in fe.conf, then remove that line. After that, deploy again: the others join it. If no FE has any, found a new cluster, and bring the data back with `npm run restore -- all`.',
   );
 }
 
