@@ -100,13 +100,30 @@ export function draftOf(root: Node): Draft {
     clients: clients && read(keys.clients, [clients]),
     fe_ports: read(FE_PORTS, [child(defaults, 'ports')]),
     hostsKey,
-    hosts: items(child(root, 'hosts')).map(entry => hostOf(entry, defaults, isShared)),
+    hosts: hostsOf(items(child(root, 'hosts')), defaults, isShared),
   };
+}
+
+/** Most machines are an address alone, and share what `defaults` says. */
+function hostsOf(entries: readonly Node[], defaults: Node | undefined, isShared: boolean): DraftHost[] {
+  let plain: DraftHost | undefined;
+  return entries.map(entry => {
+    const address = text(entry);
+    if (address === undefined) return hostOf(entry, defaults, isShared);
+    plain ??= hostOf(entry, defaults, isShared);
+    return withAddress(plain, address);
+  });
+}
+
+/** Values that are written nowhere have the place of the address, and move with it. */
+function withAddress(host: DraftHost, address: Placed<string>): DraftHost {
+  const { at } = address;
+  const moved = <T extends { readonly at: Span }>(one: T): T => (one.at === host.at ? { ...one, at } : one);
+  return { ...host, at, address, deploy_dir: moved(host.deploy_dir), be: host.be.map(moved) };
 }
 
 /** @param isShared compute nodes take the place of BEs */
 function hostOf(entry: Node, defaults: Node | undefined, isShared: boolean): DraftHost {
-  // Most machines are an address alone.
   const described = entry.kind === 'map' ? [entry] : [];
   const own = read(OWN, described);
   const values = read(definitions.defaults, [...described, defaults]);
