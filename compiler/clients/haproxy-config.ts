@@ -67,11 +67,11 @@ defaults
   option redispatch 1
   default-server init-addr libc,none
 
-frontend mysql
+frontend mysql_clients
   ${binds(port)}
   default_backend mysql
 
-frontend http
+frontend http_clients
   ${binds(http_port)}
   mode http
   acl load path_reg ^/api/[^/]+/[^/]+/_stream_load$ ^/api/transaction/load$

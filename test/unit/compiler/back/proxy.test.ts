@@ -59,7 +59,7 @@ describe('the proxy of clients', () => {
     const [first, ...rest] = proxied().hosts;
     const named = cluster({ hosts: [{ ...(first ?? host('')), address: 'db-1' }, ...rest] });
     const { text } = emit(named).files.get('hosts/db-1/conf/haproxy/haproxy.cfg') ?? { text: '' };
-    expect(text).toContain('frontend mysql\n  bind :3306\n');
+    expect(text).toContain('frontend mysql_clients\n  bind :3306\n');
   });
 
   it('learns of another FE, port or proxy without a restart', () => {
@@ -75,6 +75,13 @@ describe('the proxy of clients', () => {
     expect(mysql).toMatch(/uri \/api\/health\n {2}http-check expect ! rstatus \^5\n/);
     expect(leaders).toMatch(/SHOW_HA\n {2}http-check expect ! rstring '"\(master\|role\)":"\(unknown\|UNKNOWN\)"'\n/);
     expect(textOf(proxied(), 'conf/haproxy/leaders.lua')).toContain('server:set_drain()');
+  });
+
+  it('gives no frontend the name of a backend, which HAProxy refuses from 3.3 on', () => {
+    const config = textOf(proxied({ address: '192.168.1.100' }), 'conf/haproxy/haproxy.cfg');
+    const names = [...config.matchAll(/^(?:front|back)end (\S+)/gm)].map(([, name]) => name);
+    expect(names).toContain('mysql');
+    expect(names).toEqual([...new Set(names)]);
   });
 
   it('lets no two clients share an HTTP connection, with which an FE keeps the session of its SQL API', () => {
