@@ -3,12 +3,12 @@ import type { RunReport } from '#deploy/report/run-report.ts';
 import { clusterYaml } from '../e2e/cluster-yaml.ts';
 import { copyCommand } from '../e2e/copy-command.ts';
 import { Project } from '../e2e/project.ts';
-import { query } from '../faults/ask.ts';
+import { ask, query } from '../faults/ask.ts';
 import { labAvailable } from '../lab/available.ts';
 import { must } from '../lab/hardship.ts';
 import type { Variables } from '../lab/host.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
-import { storyRelease } from '../lab/real-images.ts';
+import { patience, storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { median, rounds } from './median.ts';
 
@@ -85,13 +85,19 @@ async function onNewMachines<T>(
   }
 }
 
-/** Returns the seconds until `status` finds the cluster as declared. */
+/** Returns the seconds until the founding FE shows all nodes alive. */
 async function byHand(project: Project, { hosts }: Lab): Promise<number> {
   const start = performance.now();
   await Promise.all(
     hosts.map(host => must(host, `${copyCommand(project, host)} && cd ${host.deployDir} && docker compose up -d`)),
   );
-  while ((await project.run('status')).outcome !== 'converged') await sleep(200);
+  const alive = async (nodes: string): Promise<number> =>
+    ((await ask(hosts[0]?.address ?? '', `SHOW ${nodes}`)) ?? []).filter(({ Alive }) => Alive === 'true').length;
+  while ((await alive('FRONTENDS')) + (await alive('BACKENDS')) < 2 * hosts.length) {
+    if (performance.now() - start > patience(180_000))
+      throw new Error('The nodes that were started by hand form no cluster.');
+    await sleep(200);
+  }
   return (performance.now() - start) / 1000;
 }
 
