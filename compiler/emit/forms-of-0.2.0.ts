@@ -10,12 +10,12 @@ import { sha256 } from './sha256.ts';
 /** The same option among those of a user stands behind the policy, and counts. */
 const OURS = `${SECURITY_MANAGER} -Djava.security.policy=\${STARROCKS_HOME}`;
 
-/** Releases before 0.3.0 kept no digests.txt, so settings that the program has added since must be part of no digest. */
-const LATER_SETTINGS = [
-  'tablet_sched_checker_interval_seconds',
-  'graceful_exit_wait_for_frontend_heartbeat',
-  'loop_count_wait_fragments_finish',
-];
+/** Releases before 0.3.0 kept no digests.txt, so a file has the same digest with and without these lines of later ones. */
+export const LATER_LINES: ReadonlySet<string> = new Set([
+  'tablet_sched_checker_interval_seconds = 3',
+  'graceful_exit_wait_for_frontend_heartbeat = true',
+  'loop_count_wait_fragments_finish = 10',
+]);
 
 /** Scripts that have changed since, with their digest in 0.2.0. */
 const WAITING: Readonly<Record<string, string>> = {
@@ -105,8 +105,11 @@ export function inForm(path: string, text: string): string {
   // Our option stands before the same one of a user.
   const old = path === 'conf/fe/fe.conf' ? text.replace(UTF_8, '') : text;
   const [ours = '', own = ''] = old.split(`\n${FROM_CLUSTER_YAML}\n`);
-  const settings = new Map(linesOf(ours).map(line => [/^[^\s=]+/.exec(line)?.[0] ?? line, line]));
-  for (const key of LATER_SETTINGS) settings.delete(key);
+  const settings = new Map(
+    linesOf(ours)
+      .filter(line => !LATER_LINES.has(line))
+      .map(line => [/^[^\s=]+/.exec(line)?.[0] ?? line, line]),
+  );
   const take = (key: string): string[] => {
     const line = settings.get(key);
     settings.delete(key);

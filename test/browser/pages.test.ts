@@ -109,7 +109,7 @@ describeInBrowser('what GitHub shows', () => {
     const all = Array.from({ length: 30 }, (_, at) => `192.168.1.${10 + at}`);
     expect(cells(page, 'What').map(first)).toEqual(['restart 30 BEs, one at a time']);
     expect(cells(page, 'Machines').map(plain)).toEqual(['192.168.1.10–39']);
-    expect(cells(page, 'Takes about').map(squeezed)).toEqual(['8 min']);
+    expect(cells(page, 'Takes about').map(squeezed)).toEqual(['15 min']);
     const drawn = page.drawings.map(({ words }) => all.filter(address => words.some(word => word.includes(address))));
     expect(drawn).toEqual([all, all]);
     expect(page.folds.at(-1)?.title).toBe('conf/be/be.conf on 192.168.1.10–39');

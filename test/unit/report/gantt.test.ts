@@ -11,8 +11,8 @@ const planned = timeline(makePlan(changed, meets(changed, deployed(three)), ever
 describe('the expected time of a plan', () => {
   it('puts waves one after the other, and leaves out what nobody can foresee', () => {
     expect(planned).toEqual([
-      { host: '10.0.0.1', service: 'starrocks-be', action: 'restart', from: 0, to: 16 },
-      { host: '10.0.0.2', service: 'starrocks-fe', action: 'restart', from: 16, to: 32 },
+      { host: '10.0.0.1', service: 'starrocks-be', action: 'restart', from: 0, to: 29 },
+      { host: '10.0.0.2', service: 'starrocks-fe', action: 'restart', from: 29, to: 45 },
     ]);
     const drained = makePlan(three, becomes(three, cluster([{}, {}, {}, { fe: null }])), everything);
     expect(timeline(drained.waves).map(bar => bar.action)).toEqual(['drain']);
@@ -25,9 +25,9 @@ describe('the expected time of a plan', () => {
       '  dateFormat YYYY-MM-DD HH:mm:ss',
       '  axisFormat %M:%S',
       '  section 10.0.0.1',
-      '  restart starrocks-be :2000-01-01 00:00:00, 16s',
+      '  restart starrocks-be :2000-01-01 00:00:00, 29s',
       '  section 10.0.0.2',
-      '  restart starrocks-fe :2000-01-01 00:00:16, 16s',
+      '  restart starrocks-fe :2000-01-01 00:00:29, 16s',
     ]);
   });
 
@@ -46,8 +46,8 @@ describe('the expected time of a plan', () => {
 
   it('is drawn for a terminal', () => {
     expect(bars(planned).slice(1)).toEqual([
-      `10.0.0.1 starrocks-be  ${'█'.repeat(19)}${' '.repeat(19)}  0:00–0:16 restart`,
-      `10.0.0.2 starrocks-fe  ${' '.repeat(19)}${'█'.repeat(19)}  0:16–0:32 restart`,
+      `10.0.0.1 starrocks-be  ${'█'.repeat(24)}${' '.repeat(14)}  0:00–0:29 restart`,
+      `10.0.0.2 starrocks-fe  ${' '.repeat(24)}${'█'.repeat(14)}  0:29–0:45 restart`,
     ]);
   });
 

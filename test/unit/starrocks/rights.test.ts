@@ -43,6 +43,7 @@ class Rights {
         const roles = activeRoles(this.#state.users[user]);
         return statement.columns.map(column => ({ [column]: roles.some(role => column.includes(role)) ? '1' : '0' }));
       }
+      if (statement.kind === 'showBlacklist') return [];
       if (statement.kind === 'countRows') return [{ found: countedRows(this.#state, statement).rows[0]?.[0] ?? '' }];
       this.#state = alter(this.#state, statement, [], { user, leader: '10.0.0.1' });
       return [];
@@ -57,6 +58,7 @@ async function deployAs(user: string, rights: Rights): Promise<void> {
   await checkRights(sql, user);
   for (const text of ['ALTER SYSTEM ADD BACKEND "10.0.0.2:9050"', 'ALTER SYSTEM CREATE IMAGE']) await sql.query(text);
   await sql.query('ADMIN SET FRONTEND CONFIG ("tablet_sched_disable_balance" = "true")');
+  await sql.query('SHOW BACKEND BLACKLIST');
   await writeVolume(sql, {
     location: 's3://lake/a',
     properties: {},

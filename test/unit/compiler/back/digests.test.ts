@@ -5,6 +5,7 @@ import { compile } from '#compiler/compile.ts';
 import { FROM_CLUSTER_YAML } from '#compiler/emit/conf.ts';
 import { emit } from '#compiler/emit/emit.ts';
 import { identityKeys } from '#compiler/emit/env-files.ts';
+import { LATER_LINES } from '#compiler/emit/forms-of-0.2.0.ts';
 import { serviceDigest } from '#compiler/emit/service-digest.ts';
 import { Shared } from '#compiler/emit/shared.ts';
 import type { Cluster } from '#compiler/model/cluster.ts';
@@ -162,7 +163,7 @@ describe('the digest of a service, for each file that its container reads', () =
     const changes = lines.flatMap((line, at) =>
       line === '' || isComment(line) || line === FROM_CLUSTER_YAML || identityKeys(path).has(line.split('=')[0] ?? '')
         ? []
-        : [lines.with(at, `${line}1`), lines.toSpliced(at, 1)],
+        : [lines.with(at, `${line}1`), ...(LATER_LINES.has(line) ? [] : [lines.toSpliced(at, 1)])],
     );
     const digests = [lines, ...changes].map(changed => digestWith(path, changed.join('\n')));
     expect(new Set(digests).size).toBe(digests.length);

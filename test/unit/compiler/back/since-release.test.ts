@@ -47,6 +47,7 @@ const INTENDED: Readonly<Record<string, readonly RegExp[]>> = {
   'Backups keep names in every language.': [
     /^conf\/fe\/fe\.conf: (-JAVA_OPTS = "\S+|\+JAVA_OPTS = "\S+ -Dfile\.encoding=UTF-8) -Xmx/,
   ],
+  'Replicas catch up sooner after a restart.': [/^conf\/fe\/fe\.conf: \+tablet_sched_checker_interval_seconds = /],
   'Plugins of an FE survive a new container.': [/^docker-compose\.yml: \+ +- \.\/data\/fe\/plugins:/],
   "Statements and profiles do not push the FE's own lines out of its log.": [
     /^conf\/fe\/fe\.conf: \+(sys_log_to_console|sys_log_enable_compress|audit_log_enable_compress|profile_log_roll_size_mb) = /,

@@ -460,7 +460,8 @@ describe('a file that a rule speaks about', () => {
 });
 
 /** What a person may set although the compiler has a value for it. */
-const FREE = /log_(level|roll_num|roll_mode|roll_size_mb|delete_age|enable_compress)$/;
+const FREE =
+  /log_(level|roll_num|roll_mode|roll_size_mb|delete_age|enable_compress)$|^(tablet_sched_checker|graceful_exit|loop_count)_/;
 
 const compiled = [
   ...[...feConf({}).matchAll(/^([a-z]\w*) = /gm)].map(([, key = '']) => ['fe_conf', key] as const),
