@@ -631,7 +631,9 @@ describe('unlock', () => {
       expect.stringMatching(/The lock of 127\.0\.0\.182, held by ada@laptop .+ is free\. .+stopped: .*sleep \(\d+\)/),
     ]);
     expect(isFree(1)).toBe(true);
-    expect((await command('drift')).code).toBe(0);
+    // The killed run had taken the BE out for its restart.
+    const drift = await command('drift');
+    expect([drift.code, drift.stdout]).toEqual([2, expect.stringContaining('off the blacklist')]);
   });
 
   it('is remembered by the machine that it freed, with what it ended and why', async () => {
@@ -641,6 +643,12 @@ describe('unlock', () => {
       hosts: ['127.0.0.182'],
     });
     expect(last.notes).toEqual([expect.stringMatching(/^The lock of 127\.0\.0\.182, held by .+ stopped: .*sleep/)]);
+  });
+
+  it('leaves the BE of that run to the next deploy, which takes it back in', async () => {
+    const { steps } = await json('deploy', '--yes');
+    expect(steps).toMatchObject([{ title: 'take starrocks-be on 127.0.0.182 off the blacklist', outcome: 'done' }]);
+    expect((await command('drift')).code).toBe(0);
   });
 
   it('is refused by what does not end, and names it', async () => {

@@ -126,8 +126,8 @@ describeInLab('a cluster of several machines', () => {
         await way.close();
         expect(report.outcome).toBe('changed');
         // Three observations, one question for what could keep a BE from starting again, two locks, then stage,
-        // activate and record. Observations during waits come on top.
-        expect(exchanges - observe).toBe(3 + 1 + 2 + 3);
+        // activate and record, and two for the note about the blacklist. Observations during waits come on top.
+        expect(exchanges - observe).toBe(3 + 1 + 2 + 3 + 2);
         faulty.declare(wantsBe('30'));
       });
 

@@ -87,7 +87,7 @@ describe('a cluster of five machines', () => {
     const draining = await cluster.deploy();
     expect([draining.outcome, draining.findings]).toMatchObject([
       'draining',
-      [{ kind: 'draining', severity: 'warning', node: `${host(3).address}:9050` }],
+      [{ kind: 'draining', severity: 'warning', node: `${host(3).address}:9050` }, { kind: 'set-by-hand' }],
     ]);
     expect((await cluster.run('drift')).outcome).toBe('draining');
     declare([0, 1, 2, 3]);

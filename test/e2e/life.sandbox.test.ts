@@ -29,7 +29,7 @@ afterAll(async () => {
 
 const host = (index: number): SandboxHost => cluster.host(index);
 
-/** The exchanges that a changed machine may cost, at most six for each changed service. */
+/** The exchanges that a changed machine may cost, at most six for an FE, and two more for a BE's note about the blacklist. */
 function changing(...activations: string[]): string[] {
   const all = [
     'command',
@@ -37,10 +37,14 @@ function changing(...activations: string[]): string[] {
     'command + session',
     'lock',
     'stage + observe',
-    ...activations.map(activate => `${activate} + observe`),
+    ...activations.flatMap(activate =>
+      activate.endsWith('-be')
+        ? ['writeBlacklisted', `${activate} + observe`, 'writeBlacklisted + observe']
+        : [`${activate} + observe`],
+    ),
     'record + release',
   ];
-  expect(all.length / activations.length).toBeLessThanOrEqual(6);
+  expect(all.filter(one => !one.startsWith('writeBlacklisted')).length / activations.length).toBeLessThanOrEqual(6);
   return all;
 }
 
@@ -55,7 +59,7 @@ const limited = (...indexes: readonly number[]) => ({
 const kafka = { more: { kafka_host: '10.9.9.9' } };
 
 describe('a cluster of some machines', () => {
-  it('needs few exchanges: a new machine twelve at most, a changed BE six', async () => {
+  it('needs few exchanges: a new machine twelve at most, a changed BE eight', async () => {
     const hosts = cluster.hosts.slice(0, 3);
     cluster.declare({ hosts });
     await cluster.deploy();

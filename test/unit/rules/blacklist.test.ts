@@ -5,10 +5,14 @@ import { next } from '#deploy/plan/next.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
 import { explore } from '#deploy/prove/explore.ts';
 import { violations } from '#deploy/prove/invariants.ts';
+import type { StepRecord } from '#deploy/run/contract.ts';
+import { withFoldedReadmissions } from '#deploy/run/folded-steps.ts';
+import { newState } from '#deploy/run/run-state.ts';
 import { verify } from '#deploy/verify/verify.ts';
 import { withBlacklistEntry } from '#deploy/world/blacklists.ts';
 import { afterOperations, type Operation } from '#deploy/world/operation.ts';
 import { firstMemory, type Request, view } from '#deploy/world/situation.ts';
+import { stepTitle } from '#deploy/world/step.ts';
 import { known, unknown, type World } from '#deploy/world/world.ts';
 import {
   cluster,
@@ -157,6 +161,31 @@ describe('an entry that a killed run has left', () => {
     expect(verify(plain, null, leftOut(running, three), new Set())).toMatchObject([
       { kind: 'blacklisted', severity: 'error', node: `${three}/starrocks-be` },
     ]);
+  });
+});
+
+describe('a report', () => {
+  const titles = (world: World) => {
+    const plan = makePlan(changed, world, everything);
+    const steps = plan.waves.flatMap(wave => wave.steps);
+    const records = steps.map((step, at): StepRecord => {
+      return {
+        step,
+        title: stepTitle(step),
+        outcome: at === steps.length - 1 ? 'failed' : 'done',
+        started: 0,
+        ended: 1,
+      };
+    });
+    const shown = withFoldedReadmissions({ ...newState(), plan, records });
+    return [shown.plan?.waves.flatMap(wave => wave.steps), shown.records.map(({ step }) => step)].map(list =>
+      list?.map(({ action }) => action).join(' '),
+    );
+  };
+
+  it('has the return of a BE as a step of its own only if it fails, or follows a killed run', () => {
+    expect(titles(due)).toEqual(['restart restart restart', 'restart restart restart readmit']);
+    expect(titles(leftOut(due, three))[0]).toBe('readmit restart restart restart');
   });
 });
 

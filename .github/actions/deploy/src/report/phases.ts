@@ -25,7 +25,7 @@ export interface Phase {
 }
 
 /** These steps take nothing down and belong to every phase, so they are not shown. */
-const SILENT: ReadonlySet<Action> = new Set(['prepare', 'remember', 'track', 'readmit']);
+const SILENT: ReadonlySet<Action> = new Set(['prepare', 'remember', 'track']);
 /** These steps only support the phase before or after them. */
 const BOOKKEEPING: ReadonlySet<Action> = new Set(['note', 'hold', 'resume', 'image', 'copy', 'rename']);
 
@@ -108,6 +108,7 @@ function titleOf(waves: readonly WaveReport[]): string {
 
 const VERBS: Partial<Record<Action, string>> = {
   move: 'move the data of',
+  readmit: 'end the blacklisting of',
   undrain: 'cancel the drain of',
   convert: 'take out, to change the role,',
   refresh: 'refresh files on',

@@ -39,7 +39,7 @@ const whatHappens = (steps: readonly Step[], address: string): string[] =>
     .map(step => `${stepTitle(step).replace(` on ${address}`, '')}: ${step.reason}`);
 
 /** People need not approve the upload and the notes that machines keep for later runs. */
-const SILENT = new Set<Step['action']>(['prepare', 'remember', 'note', 'readmit']);
+const SILENT = new Set<Step['action']>(['prepare', 'remember', 'note']);
 
 /** Names the work of a machine's tools. */
 const toolRoles = ({ tools = [] }: CompiledHost): string[] => [

@@ -18,6 +18,7 @@ import { convergeAll, lookAt, neverRan } from '../world/situation.ts';
 import { failures, RESTARTS, type Step, stepTitle } from '../world/step.ts';
 import type { World } from '../world/world.ts';
 import type { Machines } from './fleet.ts';
+import { withFoldedReadmissions } from './folded-steps.ts';
 import { oldComposeFiles } from './old-compose-files.ts';
 import type { RunOptions, RunState } from './run-state.ts';
 
@@ -25,7 +26,8 @@ import type { RunOptions, RunState } from './run-state.ts';
 type Asked = Pick<RunOptions, 'desired' | 'mode' | 'provenance' | 'why' | 'counters'> &
   Partial<Pick<RunOptions, 'request'>>;
 
-export function runReport(options: Asked, machines: Pick<Machines, 'unreached'>, state: RunState): RunReport {
+export function runReport(options: Asked, machines: Pick<Machines, 'unreached'>, whole: RunState): RunReport {
+  const state = withFoldedReadmissions(whole);
   const { cluster } = options.desired;
   const rows = state.world?.cluster.known === true ? state.world.cluster.value : null;
   const computing = rows?.backends.filter(({ computes }) => computes === true).map(row => row.raw) ?? [];
@@ -208,19 +210,11 @@ function hostReports(options: Asked, machines: Pick<Machines, 'unreached'>, stat
     if (undone.length > 0 && cause !== undefined) {
       return reported('not-reached', `because of ${cause.host ?? 'the cluster'}: ${firstLine(cause.message)}`);
     }
-    if (steps.length > 0) return reported('applied', actionsOf(steps.map(one => one.step)));
-    if (mine.length > 0) return reported('planned', actionsOf(mine));
+    if (steps.length > 0) return reported('applied', steps.map(one => one.step.action).join(', '));
+    if (mine.length > 0) return reported('planned', mine.map(step => step.action).join(', '));
     const later = state.waiting.find(one => one.host === address);
     return reported('unchanged', later === undefined ? '' : `something is left for later: ${firstLine(later.message)}`);
   });
-}
-
-/** The end of a blacklisting is part of a restart, and worth naming only by itself. */
-function actionsOf(steps: readonly Step[]): string {
-  const actions = steps.map(({ action }) => action);
-  return (actions.some(action => action !== 'readmit') ? actions.filter(action => action !== 'readmit') : actions).join(
-    ', ',
-  );
 }
 
 const firstLine = (text: string): string => (text.split('\n')[0] ?? '').replace(/\.$/, '');

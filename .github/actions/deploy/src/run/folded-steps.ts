@@ -1,0 +1,31 @@
+import type { Step } from '../world/step.ts';
+import { nodeKey } from '../world/world.ts';
+import type { RunState } from './run-state.ts';
+
+/**
+ * Leaves out the steps that take a BE off the blacklist after a stop of the same run: to a reader, they are the end of that
+ * stop. One that has failed stays, and so does one that finishes the work of a killed run.
+ */
+export function withFoldedReadmissions(state: RunState): RunState {
+  const { plan } = state;
+  const [endsPlanned, endsDone] = [endsOfStops(), endsOfStops()];
+  const waves = plan?.waves
+    .map(wave => ({ ...wave, steps: wave.steps.filter(step => !endsPlanned(step)) }))
+    .filter(({ steps }) => steps.length > 0);
+  return {
+    ...state,
+    plan: plan && { ...plan, waves: waves ?? [] },
+    records: state.records.filter(({ step, outcome }) => !endsDone(step) || outcome !== 'done'),
+  };
+}
+
+/** Returns a function that takes steps in their order, and says of each whether it readmits a BE that an earlier one took out. */
+function endsOfStops(): (step: Step) => boolean {
+  const takenOut = new Set<string>();
+  return ({ action, operations }) => {
+    const keys = operations.flatMap(one => (one.kind === 'writeBlacklisted' ? nodeKey(one.host, one.service) : []));
+    if (action === 'readmit') return keys.every(key => takenOut.has(key));
+    for (const key of keys) takenOut.add(key);
+    return false;
+  };
+}
