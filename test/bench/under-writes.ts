@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { interruptionText } from '#deploy/report/interruption-text.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import type { RunInput } from '#deploy/run/start.ts';
+import { OWN_DATABASE } from '#deploy/starrocks/replicas.ts';
 import { tabletTotals } from '#deploy/starrocks/rows.ts';
 import { clusterYaml } from '../e2e/cluster-yaml.ts';
 import { Project } from '../e2e/project.ts';
@@ -17,6 +18,7 @@ import { failuresText, KINDS, longestPause, type Sent, underSteadyClient } from 
 
 /** How long a wait by hand may take. */
 const LIMIT_MS = patience(60_000);
+const OWN_TABLES_MS = 600_000;
 
 interface Stage {
   readonly lab: Lab;
@@ -90,6 +92,7 @@ async function* onCluster(
     const [problem] = (await stage.project.run('deploy')).problems;
     if (problem !== undefined) throw new Error(problem.message);
     (await WritingClient.begin(lab.hosts)).stop();
+    if (isReal) await until(() => hasOwnTables(lab), OWN_TABLES_MS);
     yield isReal ? `StarRocks ${releases[0]}` : 'the stand-in, whose periods are shorter than the plan expects';
     yield* work(stage);
   } finally {
@@ -140,8 +143,15 @@ async function settle(lab: Lab): Promise<void> {
 const isHealthy = async (lab: Lab): Promise<boolean> =>
   tabletTotals((await ask(lab.host(0).address, "SHOW PROC '/statistic'")) ?? []).unhealthy_tablets === 0;
 
-async function until(holds: () => Promise<boolean>): Promise<boolean> {
-  for (const late = performance.now() + LIMIT_MS; performance.now() < late; await sleep(500))
+/** A new cluster makes its own tables with one replica, and copies them some minutes later. Restarts would wait for that. */
+async function hasOwnTables(lab: Lab): Promise<boolean> {
+  const own = (await ask(lab.host(0).address, "SHOW PROC '/statistic'"))?.find(row => row['DbName'] === OWN_DATABASE);
+  const tablets = Number(own?.['TabletNum']);
+  return tablets > 0 && Number(own?.['ReplicaNum']) >= 3 * tablets;
+}
+
+async function until(holds: () => Promise<boolean>, limitMs = LIMIT_MS): Promise<boolean> {
+  for (const late = performance.now() + limitMs; performance.now() < late; await sleep(500))
     if (await holds()) return true;
   return false;
 }
