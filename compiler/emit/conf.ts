@@ -21,6 +21,15 @@ export const SECURITY_MANAGER = ' -Djava.security.manager=allow';
 /** The images set no locale, and Java 17 then writes `?` for every character beyond ASCII, also into backups. */
 export const UTF_8 = ' -Dfile.encoding=UTF-8';
 
+/** Settings with which BEs restart unnoticed. cluster.yaml may give them other values. */
+export const RESTART_TUNING = {
+  tablet_sched_checker_interval_seconds: '3',
+  graceful_exit_wait_for_frontend_heartbeat: 'true',
+  loop_count_wait_fragments_finish: String(BE_STOP_ROUNDS),
+} as const;
+
+const tuned = (key: keyof typeof RESTART_TUNING): string => `${key} = ${RESTART_TUNING[key]}`;
+
 /**
  * @param java further JVM options; they follow ours, because the JVM uses the last of two that contradict each other
  * @param release decides about the Java in the image
@@ -39,7 +48,7 @@ default_replication_num = \${DEFAULT_REPLICATION_NUM}
 # A drained BE keeps its row until its container is gone: the deploy drops it then.
 drop_backend_after_decommission = false
 # Replicas that have missed writes are repaired only after a check. Under steady writes, checks every 20 s can be too rare.
-tablet_sched_checker_interval_seconds = 3
+${tuned('tablet_sched_checker_interval_seconds')}
 
 sys_log_level = INFO
 # The container's log shows fe.log already. With true, every statement of every user would go there too.
@@ -72,8 +81,8 @@ const SPILL = {
 } as const;
 
 const GRACEFUL_EXIT = `# After SIGTERM, it keeps its ports open until the leader knows and its queries have ended, at most ${BE_STOP_ROUNDS * 10} s.
-graceful_exit_wait_for_frontend_heartbeat = true
-loop_count_wait_fragments_finish = ${BE_STOP_ROUNDS}
+${tuned('graceful_exit_wait_for_frontend_heartbeat')}
+${tuned('loop_count_wait_fragments_finish')}
 `;
 
 const be = (

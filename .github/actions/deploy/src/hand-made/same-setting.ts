@@ -1,6 +1,8 @@
 import { isIpv6, isName, shortIpv6 } from '#compiler/contract/address.ts';
+import { RESTART_TUNING } from '#compiler/emit/conf.ts';
 import { bePortNames, defaultPort } from '#compiler/ports/names.ts';
 import { isFeDefault } from '#compiler/releases/fe-default.ts';
+import { liveDefault } from '#compiler/releases/live-settings.ts';
 
 /** Where a setting is compared. */
 export interface Place {
@@ -16,6 +18,8 @@ const BE_DEFAULTS: Readonly<Record<string, string>> = {
   ...Object.fromEntries(bePortNames.map(name => [name, String(defaultPort(name))])),
   mem_limit: '90%',
 };
+
+const TUNING = new Map<string, string>(Object.entries(RESTART_TUNING));
 
 /** Paths in a container say nothing without its mounts: the folders themselves are compared. */
 const FOLDERS = new Set(['meta_dir', 'storage_root_path']);
@@ -34,6 +38,9 @@ export function sameSetting(
   if (found === wanted || FOLDERS.has(key)) return true;
   // The deploy itself drops a BE after its drain, so nobody misses that StarRocks did.
   if (key === 'drop_backend_after_decommission') return true;
+  // Nobody has chosen a value, so the node loses nothing when it takes ours at its next restart.
+  if (wanted !== undefined && wanted === TUNING.get(key))
+    return found === undefined || found === liveDefault(kind, key, release);
   // By a name, StarRocks takes the address that this name has.
   if (key === 'priority_networks' && isName(address)) return true;
   // Without networks, a node takes an IPv4 address.
