@@ -168,7 +168,7 @@ describe('what an operation does to machines and rows is what the model says', {
   it('when the release changes', async () => {
     declare([0, 1, 2], labelled, kafka, 'version: 3.4.10');
     const kinds = ['stage', 'pull', 'writeSwitches', 'setSwitches', 'createImage', 'copyMetadata', 'activate'];
-    expect(new Set(await deployed())).toEqual(new Set(kinds));
+    expect(new Set(await deployed())).toEqual(new Set([...kinds, ...LEAVES, ...RETURNS]));
   });
 
   it('when root gets its password', async () => {

@@ -41,9 +41,7 @@ describe(`a cluster that runs ${older}`, { timeout: 240_000 }, () => {
       ...[leader, ...others].map(address => `upgrade starrocks-be on ${address}`),
       ...[...others, leader].map(address => `upgrade starrocks-fe on ${address}`),
     ]);
-    // Three of them differ from their defaults, and cluster.yaml has no line for them.
-    const byHand = ['set-by-hand', 'set-by-hand', 'set-by-hand'];
-    expect([report.outcome, report.findings.map(({ kind }) => kind)]).toEqual(['changed', byHand]);
+    expect([report.outcome, report.findings]).toEqual(['changed', []]);
     const copies = await Promise.all(cluster.hosts.map(host => host.run(`ls -d ${host.deployDir}/data/fe/meta.copy*`)));
     for (const { stdout } of copies) expect(stdout).toMatch(/^\S+\/meta\.copy-\w+-3\.4\.10\n$/);
   });

@@ -103,35 +103,6 @@ do_writeState() {
   done || exit 1
 }
 
-# writeSwitches [LINE...]: without a line, removes the file
-do_writeSwitches() {
-  if [ $# -eq 0 ]; then
-    rm -f "$dir/state/fe/switches" || die "$dir/state/fe/switches cannot be removed"
-  else
-    printf '%s\n' "$@" | put "$dir/state/fe/switches" || die "$dir/state/fe/switches cannot be written"
-  fi
-}
-
-# writeDrain STATE [TABLETS]: without a number, removes the file
-do_writeDrain() {
-  if [ $# -eq 1 ]; then
-    rm -f "$1/draining" || die "$1/draining cannot be removed"
-  else
-    printf '%s %s\n' "$2" "$(date +%s)" | put "$1/draining" || die "$1/draining cannot be written"
-  fi
-}
-
-# writeBlacklisted STATE [FE...]: without an FE, removes the file
-do_writeBlacklisted() {
-  file=$1/blacklisted
-  shift
-  if [ $# -eq 0 ]; then
-    rm -f "$file" || die "$file cannot be removed"
-  else
-    printf '%s\n' "$*" | put "$file" || die "$file cannot be written"
-  fi
-}
-
 # record NONCE < text: keeps the record of a run that changed something, and the 49 before it
 do_record() {
   history=$dir/state/history

@@ -14,6 +14,7 @@ import { servicesOf } from '../world/place.ts';
 import { type LockOwner, type Marker, SWITCHES } from '../world/world.ts';
 import type { Request } from './frames.ts';
 import moveDataScript from './move-data.sh';
+import notesScript from './notes.sh';
 import { stateFolder } from './observation.ts';
 import rebootScript from './reboot.sh';
 
@@ -134,7 +135,7 @@ const words: { readonly [Kind in OnMachine['kind']]: Words<Kind> } = {
 };
 
 /** Scripts with operations that a session does not have from its beginning. */
-const LATER = [moveDataScript, rebootScript];
+const LATER = [moveDataScript, notesScript, rebootScript];
 
 /** Translates an operation into what session.sh reads. */
 export async function requestOf(operation: OnMachine, host: CompiledHost, deployed: Deployed): Promise<Request> {

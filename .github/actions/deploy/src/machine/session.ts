@@ -13,6 +13,7 @@ import { commandFailed, explainFailure } from './failure.ts';
 import filesScript from './files.sh';
 import { type Answer, Frames, type Request } from './frames.ts';
 import moveDataScript from './move-data.sh';
+import notesScript from './notes.sh';
 import { observeArguments, parseObservation, type SeenBefore } from './observation.ts';
 import observeScript from './observe.sh';
 import rebootScript from './reboot.sh';
@@ -52,7 +53,7 @@ export interface Session {
 
 const PARTS = [filesScript, definitionsScript, containersScript, sessionScript];
 /** Functions for all operations, and then the loop that calls them. */
-export const SOURCE = `${moveDataScript}${rebootScript}${PARTS.join('')}`;
+export const SOURCE = `${moveDataScript}${notesScript}${rebootScript}${PARTS.join('')}`;
 /** unlock.sh recognises a session by the first line. */
 export const SCRIPT = `# session.sh NONCE\n${shortScript(PARTS.join(''))}`;
 

@@ -1,0 +1,30 @@
+# Operations of a session that leave notes in state/ for later runs. Each request brings them along: see session.sh.
+
+# writeSwitches [LINE...]: without a line, removes the file
+do_writeSwitches() {
+  if [ $# -eq 0 ]; then
+    rm -f "$dir/state/fe/switches" || die "$dir/state/fe/switches cannot be removed"
+  else
+    printf '%s\n' "$@" | put "$dir/state/fe/switches" || die "$dir/state/fe/switches cannot be written"
+  fi
+}
+
+# writeDrain STATE [TABLETS]: without a number, removes the file
+do_writeDrain() {
+  if [ $# -eq 1 ]; then
+    rm -f "$1/draining" || die "$1/draining cannot be removed"
+  else
+    printf '%s %s\n' "$2" "$(date +%s)" | put "$1/draining" || die "$1/draining cannot be written"
+  fi
+}
+
+# writeBlacklisted STATE [FE...]: without an FE, removes the file
+do_writeBlacklisted() {
+  file=$1/blacklisted
+  shift
+  if [ $# -eq 0 ]; then
+    rm -f "$file" || die "$file cannot be removed"
+  else
+    printf '%s\n' "$*" | put "$file" || die "$file cannot be written"
+  fi
+}
