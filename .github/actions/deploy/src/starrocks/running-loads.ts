@@ -3,7 +3,7 @@ import { plural } from '#compiler/diagnostics/counted.ts';
 import { BE_STOP_SECONDS } from '#compiler/emit/stop-time.ts';
 import type { Sql } from './client.ts';
 import { digits } from './replicas.ts';
-import { SqlFailure } from './sql-failure.ts';
+import { noRowsIfGone } from './sql-failure.ts';
 
 /** A committed transaction has chosen its replicas for good, and needs only a majority of them. */
 const UNCOMMITTED = new Set(['PREPARE', 'PREPARED']);
@@ -16,11 +16,8 @@ export async function readLoads(sql: Sql, databases: readonly string[] | null): 
   const ids = databases ?? (await sql.query("SHOW PROC '/transactions'")).map(row => row['DbId'] ?? '');
   const found = new Map<string, string[]>();
   for (const id of ids) {
-    const rows = await sql.query(`SHOW PROC '/transactions/${digits(id)}/running'`).catch(error => {
-      // The database was dropped in the meantime.
-      if (error instanceof SqlFailure && error.fault === 'does-not-exist') return [];
-      throw error;
-    });
+    // The database may have been dropped in the meantime.
+    const rows = await sql.query(`SHOW PROC '/transactions/${digits(id)}/running'`).catch(noRowsIfGone);
     const open = rows.filter(row => UNCOMMITTED.has(row['TransactionStatus'] ?? ''));
     if (open.length > 0)
       found.set(

@@ -59,3 +59,9 @@ function grantOf(message: string, user: string): string {
     ? `\`GRANT cluster_admin TO '${user}'\`, then \`SET DEFAULT ROLE ALL TO '${user}'\`.`
     : `\`GRANT ${privilege} ON ${on} TO USER '${user}'\`.`;
 }
+
+/** For `catch`: returns no rows if the subject of the statement does not exist, and throws any other error again. */
+export function noRowsIfGone(error: unknown): never[] {
+  if (error instanceof SqlFailure && error.fault === 'does-not-exist') return [];
+  throw error;
+}

@@ -4,7 +4,7 @@ import type { Sql } from './client.ts';
 import { sqlName } from './quoting.ts';
 import { type DataTable, digits, OWN_DATABASE, partitionsStatement } from './replicas.ts';
 import { Columns, type SqlRow } from './rows.ts';
-import { SqlFailure } from './sql-failure.ts';
+import { noRowsIfGone, SqlFailure } from './sql-failure.ts';
 
 /**
  * Reads the replicas of each unhealthy tablet from the leader. That takes two questions for each table and each
@@ -54,11 +54,8 @@ export const badReplicasStatement = ({ database, table }: Pick<DataTable, 'datab
 
 async function readTable(sql: Sql, table: Omit<DataTable, 'materialized'>): Promise<TableRows> {
   const partitions = await sql.query(partitionsStatement(table));
-  const bad = await sql.query(badReplicasStatement(table)).catch(error => {
-    // That is also the answer for a materialized view.
-    if (error instanceof SqlFailure && error.fault === 'does-not-exist') return [];
-    throw error;
-  });
+  // StarRocks also says of a materialized view that it does not exist.
+  const bad = await sql.query(badReplicasStatement(table)).catch(noRowsIfGone);
   return { partitions, bad: new Set(bad.map(row => row['ReplicaId'])) };
 }
 
