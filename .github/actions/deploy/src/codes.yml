@@ -1,4 +1,4 @@
-# What each code means, and what to do about it. `npm run docs` writes the pages docs/codes*.md from this file.
+# The meaning and the remedy of each code. `npm run docs` writes the pages docs/codes*.md from this file.
 # To add a code, write three lines into the group that fits, and run `npm run docs`. Links are relative to docs/.
 # test/check/codes.test.ts fails for a code without an entry, and for an entry without a code.
 
@@ -136,7 +136,7 @@ machines:
       do: "Free some space, for example by deleting old `meta.copy-…` folders."
     E_DOCKER:
       means: "Docker or Compose is missing, too old, or of a kind that cannot run the cluster."
-      do: "Follow the hint. See [what a machine needs](prepare-machines.md#what-a-machine-needs)."
+      do: "Follow the hint. See [the requirements](prepare-machines.md#requirements)."
     E_DOCKER_DOWN:
       means: "Docker does not run."
       do: "Run `systemctl start docker` there."
