@@ -2,10 +2,10 @@ import { userInfo } from 'node:os';
 import { $ } from 'zx/core';
 import { DeployError } from '../error.ts';
 import { type NewMachine, newMachineCommand, otherUser, parseNewMachine } from '../machine/new-machine.ts';
-import { type Connection, connect } from '../ssh/connect.ts';
 import { counting } from '../ssh/counters.ts';
 import type { Credentials } from '../ssh/credentials.ts';
 import type { HostKey } from '../ssh/known-hosts.ts';
+import { execOnce } from '../ssh/reach.ts';
 import type { SeenKey } from './add-host-keys.ts';
 import { ownKeys } from './own-keys.ts';
 
@@ -63,23 +63,21 @@ export async function firstLook(keys: readonly SeenKey[], users: readonly string
 
 /** @returns what the machine says; '' if it lets nobody in */
 async function lookAtOne({ host, port, key }: SeenKey, user: string, credentials: Credentials): Promise<string> {
-  let connection: Connection | null = null;
+  const access = { address: host, host, port, user, sudo: false, bastion: null, host_key: pinOf(key) };
   try {
-    connection = await connect(
-      { ...{ address: host, host, port, user, sudo: false, bastion: null }, host_key: pinOf(key) },
-      {
-        ...{ credentials, knownHosts: [], counters: counting(), bastions: new Map(), limitSeconds: LOOK_SECONDS },
-        signal: AbortSignal.timeout(2 * LOOK_SECONDS * 1000),
-      },
-    );
-    const limits = { timeoutMs: LOOK_SECONDS * 1000, maxBytes: 2 ** 20 };
-    const { stdout, stderr } = await connection.exec(newMachineCommand, limits);
+    const { stdout, stderr } = await execOnce(access, newMachineCommand, {
+      credentials,
+      knownHosts: [],
+      counters: counting(),
+      signal: AbortSignal.timeout(2 * LOOK_SECONDS * 1000),
+      limitSeconds: LOOK_SECONDS,
+      timeoutMs: LOOK_SECONDS * 1000,
+      maxBytes: 2 ** 20,
+    });
     return `${stdout}\n${stderr}`;
   } catch (error) {
     if (error instanceof DeployError) return '';
     throw error;
-  } finally {
-    connection?.close();
   }
 }
 

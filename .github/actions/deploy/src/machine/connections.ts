@@ -3,14 +3,9 @@ import { noForwarding } from '../conditions/network.ts';
 import { deadline } from '../deadline.ts';
 import { DeployError } from '../error.ts';
 import { Semaphore } from '../semaphore.ts';
-import {
-  type Connection,
-  type ConnectOptions,
-  connect,
-  type ExecResult,
-  forbidsForwarding,
-  type LongConnection,
-} from '../ssh/connect.ts';
+import { type ExecResult, forbidsForwarding, type LongConnection } from '../ssh/connect.ts';
+import type { LoginOptions } from '../ssh/login.ts';
+import { Reach } from '../ssh/reach.ts';
 import type { Ask } from '../starrocks/cluster-state.ts';
 import { type HostWorld, type Known, known, unknown, type World } from '../world/world.ts';
 import { lookUpCommand, parseLookUp } from './look-up.ts';
@@ -18,18 +13,20 @@ import { NOTHING_SEEN, observeCommand, parseObservation, type SeenBefore } from 
 
 interface Options {
   readonly cluster: ClusterJson;
-  readonly connection: Omit<ConnectOptions, 'bastions' | 'limitSeconds'>;
+  readonly connection: Omit<LoginOptions, 'limitSeconds'>;
   /** Number of machines to connect to, and to upload to, at the same time. */
   readonly parallelism: number;
 }
 
 const OUTPUT_BYTES = 16 * 2 ** 20;
 
-/** One SSH connection to each machine of a run. */
+/**
+ * The machines of a run as SSH reaches them. A lost connection is replaced only after `disconnect`, because the run's lock
+ * on that machine has ended with it.
+ */
 export class Connections {
   readonly #options: Options;
-  readonly #open = new Map<string, LongConnection>();
-  readonly #bastions = new Map<string, Promise<Connection>>();
+  readonly #pool: Reach;
   readonly #seen = new Map<string, HostWorld>();
   /** Machines whose SSH servers forward no ports. */
   readonly #deaf = new Set<string>();
@@ -39,11 +36,12 @@ export class Connections {
 
   constructor(options: Options) {
     this.#options = options;
+    this.#pool = new Reach({ ...options.connection, limitSeconds: options.cluster.timeouts.ssh }, options.parallelism);
     this.atOnce = new Semaphore(options.parallelism);
   }
 
   get addresses(): string[] {
-    return [...this.#open.keys()];
+    return this.#pool.addresses;
   }
 
   get #limits() {
@@ -55,24 +53,17 @@ export class Connections {
     if (host.maintenance) return unknown('it is in maintenance');
     return this.atOnce.run(async () => {
       try {
-        const connection = this.#open.get(host.address) ?? (await this.#connect(host));
+        const { address, ssh } = host;
+        const connection = this.#pool.get(address) ?? (await this.#pool.to({ ...ssh, address }));
         const asked = Date.now();
         const answer = await connection.exec(observeCommand(host), this.#limits);
         const machine = parseObservation(host, this.#options.cluster, answer, asked);
-        this.#seen.set(host.address, machine);
+        this.#seen.set(address, machine);
         return known(machine);
       } catch (error) {
         return this.failed(host.address, error);
       }
     });
-  }
-
-  async #connect({ address, ssh }: CompiledHost): Promise<LongConnection> {
-    const { connection: options, cluster } = this.#options;
-    const limits = { bastions: this.#bastions, limitSeconds: cluster.timeouts.ssh };
-    const connection = await connect({ ...ssh, address }, { ...options, ...limits });
-    this.#open.set(address, connection);
-    return connection;
   }
 
   /** Keeps why a machine did not answer, and returns its state as unknown. */
@@ -89,14 +80,14 @@ export class Connections {
 
   /** @throws DeployError with the reason if the machine was not reached */
   reached(address: string): LongConnection {
-    const connection = this.#open.get(address);
+    const connection = this.#pool.get(address);
     if (connection !== undefined) return connection;
     throw this.unreached.get(address) ?? unreachable(address);
   }
 
   /** Returns the way to StarRocks through this machine; undefined if the machine was not reached. */
   ask(address: string): Ask | undefined {
-    return this.#open.has(address) ? this.wayTo(address) : undefined;
+    return this.#pool.get(address) === undefined ? undefined : this.wayTo(address);
   }
 
   /** As `ask`, but the way throws if the machine was not reached. */
@@ -139,7 +130,7 @@ export class Connections {
 
   /** Returns the addresses of those names that this machine can resolve; undefined if it was not reached. */
   async lookUp(names: readonly string[], on: string): Promise<ReadonlyMap<string, string> | undefined> {
-    const connection = this.#open.get(on);
+    const connection = this.#pool.get(on);
     if (connection === undefined) return undefined;
     const answer = await connection.exec(lookUpCommand(names, on), this.#limits).catch(() => null);
     return parseLookUp(answer?.stdout ?? '', on);
@@ -153,19 +144,12 @@ export class Connections {
 
   /** Ends a connection, so that the next observation opens a new one. */
   disconnect(address: string): void {
-    this.#open.get(address)?.close();
-    this.#open.delete(address);
+    this.#pool.disconnect(address);
   }
 
   /** Closes all connections without waiting for anything. */
   close(): void {
-    for (const connection of this.#open.values()) connection.close();
-    for (const bastion of this.#bastions.values()) {
-      bastion.then(
-        one => one.close(),
-        () => undefined,
-      );
-    }
+    this.#pool.close();
   }
 }
 

@@ -1,9 +1,9 @@
 import { DeployError } from '../error.ts';
 import { Semaphore } from '../semaphore.ts';
-import { type Connection, connect } from '../ssh/connect.ts';
 import { counting } from '../ssh/counters.ts';
 import type { Credentials } from '../ssh/credentials.ts';
 import type { KnownHosts } from '../ssh/known-hosts.ts';
+import { execOnce } from '../ssh/reach.ts';
 import { type Known, known, unknown } from '../world/world.ts';
 import { inventoryCommand, parseInventory } from './inventory.ts';
 import type { MachineSeen, MachinesSeen } from './machine-seen.ts';
@@ -34,28 +34,22 @@ async function inventoryOf(
   address: string,
   { user, port, credentials, knownHosts }: SshLook,
 ): Promise<Known<MachineSeen>> {
-  let connection: Connection | null = null;
+  const access = { address, host: address, port, user, sudo: false, bastion: null, host_key: null };
   try {
-    connection = await connect(
-      { address, host: address, port, user, sudo: false, bastion: null, host_key: null },
-      {
-        credentials,
-        knownHosts,
-        counters: counting(),
-        signal: new AbortController().signal,
-        bastions: new Map(),
-        limitSeconds: LIMITS.login,
-      },
-    );
-    const limits = { timeoutMs: LIMITS.answer * 1000, maxBytes: 8_000_000 };
-    const { stdout } = await connection.exec(inventoryCommand(address), limits);
+    const { stdout } = await execOnce(access, inventoryCommand(address), {
+      credentials,
+      knownHosts,
+      counters: counting(),
+      signal: new AbortController().signal,
+      limitSeconds: LIMITS.login,
+      timeoutMs: LIMITS.answer * 1000,
+      maxBytes: 8_000_000,
+    });
     const seen = parseInventory(address, stdout);
     return seen === null ? unknown('its answer was cut off') : known(seen);
   } catch (error) {
     if (error instanceof DeployError) return unknown(reason(error, user));
     throw error;
-  } finally {
-    connection?.close();
   }
 }
 

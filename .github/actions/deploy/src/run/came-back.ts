@@ -2,7 +2,7 @@ import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { deadline } from '../deadline.ts';
 import { DeployError } from '../error.ts';
 import { removedHosts } from '../repository/removed-hosts.ts';
-import { Reach } from '../ssh/reach.ts';
+import { execOnce } from '../ssh/reach.ts';
 import { machinesOf, type World } from '../world/world.ts';
 import type { RunOptions } from './run-state.ts';
 
@@ -32,16 +32,14 @@ export async function cameBack(options: RunOptions, { hosts }: World): Promise<C
 }
 
 async function runs({ address, ssh }: CompiledHost, { desired, connection }: RunOptions): Promise<boolean> {
-  const reach = new Reach({ ...connection, limitSeconds: LIMIT_MS / 1000 });
-  try {
-    const there = await reach.to({ ...ssh, address });
-    const limits = { timeoutMs: LIMIT_MS, maxBytes: 2 ** 20 };
-    const { stdout } = await there.exec(`${ssh.sudo ? 'sudo -n ' : ''}${LIST}`, limits);
-    const label = `starrocks-ha.cluster=${desired.cluster.cluster}`;
-    return stdout.split('\n').some(line => line.includes(label) && /"State":"(running|restarting)"/.test(line));
-  } finally {
-    reach.close();
-  }
+  const { stdout } = await execOnce({ ...ssh, address }, `${ssh.sudo ? 'sudo -n ' : ''}${LIST}`, {
+    ...connection,
+    limitSeconds: LIMIT_MS / 1000,
+    timeoutMs: LIMIT_MS,
+    maxBytes: 2 ** 20,
+  });
+  const label = `starrocks-ha.cluster=${desired.cluster.cluster}`;
+  return stdout.split('\n').some(line => line.includes(label) && /"State":"(running|restarting)"/.test(line));
 }
 
 const late = (): DeployError => new DeployError({ code: 'E_SSH_TIMEOUT', message: 'It does not answer.', hint: '' });

@@ -5,7 +5,7 @@ import type { Session } from '../machine/session.ts';
 import { Sessions } from '../machine/sessions.ts';
 import type { Desired } from '../repository/desired.ts';
 import type { Provenance } from '../repository/provenance.ts';
-import type { ConnectOptions } from '../ssh/connect.ts';
+import type { LoginOptions } from '../ssh/login.ts';
 import { hasMovedPort, LiveCluster } from '../starrocks/live-cluster.ts';
 import { accountOf } from '../starrocks/login.ts';
 import { volumeSettings } from '../starrocks/storage-volume.ts';
@@ -21,7 +21,7 @@ import type { Fleet, Scope } from './contract.ts';
 export interface MachinesOptions {
   readonly desired: Desired;
   readonly provenance: Provenance;
-  readonly connection: Omit<ConnectOptions, 'bastions' | 'limitSeconds'>;
+  readonly connection: Omit<LoginOptions, 'limitSeconds'>;
   readonly password: string | null;
   /** Number of machines to connect to, and to upload to, at the same time. */
   readonly parallelism: number;

@@ -13,6 +13,12 @@ export interface ConnectOptions extends LoginOptions {
   readonly bastions: Map<string, Promise<Connection>>;
 }
 
+export interface ExecLimits {
+  readonly timeoutMs: number;
+  /** Limit for standard output and standard error together. */
+  readonly maxBytes: number;
+}
+
 export interface ExecResult {
   /** null if a signal ended the command. */
   readonly code: number | null;
@@ -30,7 +36,7 @@ export interface RemoteProcess {
 export interface Connection {
   readonly address: string;
   /** Runs a command to its end. @throws DeployError E_CONNECTION_LOST, E_SSH_TIMEOUT, E_SSH_OUTPUT, E_CANCELLED */
-  exec(command: string, limits: { readonly timeoutMs: number; readonly maxBytes: number }): Promise<ExecResult>;
+  exec(command: string, limits: ExecLimits): Promise<ExecResult>;
   /** Starts a command and returns its streams. @throws DeployError E_CONNECTION_LOST, E_SSH_TIMEOUT, E_SSH_CHANNEL */
   open(command: string): Promise<RemoteProcess>;
   /**

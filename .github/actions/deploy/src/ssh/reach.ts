@@ -1,37 +1,103 @@
+import type { Duplex } from 'node:stream';
 import { Semaphore } from '../semaphore.ts';
-import { type ConnectOptions, connect, type LongConnection } from './connect.ts';
+import {
+  type ConnectOptions,
+  connect,
+  type ExecLimits,
+  type ExecResult,
+  type LongConnection,
+  reachThroughBastion,
+} from './connect.ts';
+import type { LoginOptions } from './login.ts';
 import type { Access } from './login-failure.ts';
 
-/** Machines to log in to at the same time. */
-const AT_ONCE = 32;
+const PARALLEL_LOGINS = 32;
 
-/** One connection to each machine, for a person: opened when it is first needed, and again after it was lost. */
+/** The pool of SSH connections: at most one to each machine, and one to each bastion for all machines behind it. */
 export class Reach {
   readonly #options: ConnectOptions;
-  readonly #open = new Map<string, Promise<LongConnection>>();
-  readonly #gate = new Semaphore(AT_ONCE);
+  readonly #loginSlots: Semaphore;
+  /** By address. A lost connection stays here until it is replaced or disconnected. */
+  readonly #connections = new Map<string, LongConnection>();
+  readonly #pendingLogins = new Map<string, Promise<LongConnection>>();
 
-  constructor(options: Omit<ConnectOptions, 'bastions'>) {
+  /** @param parallelLogins number of machines to log in to at the same time */
+  constructor(options: LoginOptions, parallelLogins = PARALLEL_LOGINS) {
     this.#options = { ...options, bastions: new Map() };
+    this.#loginSlots = new Semaphore(parallelLogins);
   }
 
-  /** @throws DeployError as `connect` does */
+  /** The machines for which `get` returns a connection. */
+  get addresses(): string[] {
+    return [...this.#connections.keys()];
+  }
+
+  /** Returns the last connection to this machine, even if it was lost. Never logs in. */
+  get(address: string): LongConnection | undefined {
+    return this.#connections.get(address);
+  }
+
+  /**
+   * Returns the connection to this machine. Logs in if there is none, or if the last one was lost.
+   * @throws DeployError as `connect` does
+   */
   async to(access: Access): Promise<LongConnection> {
-    const there = this.#open.get(access.address);
-    const connection = await there?.catch(() => null);
-    if (connection?.gone.aborted === false) return connection;
-    // Somebody else has opened a new one meanwhile.
-    if (this.#open.get(access.address) !== there) return this.to(access);
-    const opened = this.#gate.run(() => connect(access, this.#options));
-    this.#open.set(access.address, opened);
-    return opened;
+    const { address } = access;
+    const last = this.#connections.get(address);
+    if (last?.gone.aborted === false) return last;
+    const pending = this.#pendingLogins.get(address);
+    if (pending !== undefined) return pending.catch(() => this.to(access));
+    const login = this.#logIn(access).finally(() => this.#pendingLogins.delete(address));
+    this.#pendingLogins.set(address, login);
+    return login;
   }
 
+  async #logIn(access: Access): Promise<LongConnection> {
+    const connection = await this.#loginSlots.run(() => connect(access, this.#options));
+    this.#connections.set(access.address, connection);
+    return connection;
+  }
+
+  /**
+   * Opens a stream to the SSH port of a machine behind a bastion. Logs in to the bastion only.
+   * @throws DeployError as `connect` does
+   */
+  tunnelTo(access: Access): Promise<Duplex> {
+    return reachThroughBastion(access, this.#options);
+  }
+
+  /** Closes the connection to this machine and forgets it. */
+  disconnect(address: string): void {
+    this.#connections.get(address)?.close();
+    this.#connections.delete(address);
+  }
+
+  /** Closes all connections without waiting. A login that is still running is closed when it succeeds. */
   close(): void {
-    for (const connection of [...this.#open.values(), ...this.#options.bastions.values()])
-      connection.then(
-        one => one.close(),
+    for (const connection of this.#connections.values()) connection.close();
+    for (const login of [...this.#pendingLogins.values(), ...this.#options.bastions.values()]) {
+      login.then(
+        connection => connection.close(),
         () => undefined,
       );
+    }
+  }
+}
+
+/**
+ * Logs in to one machine, runs one command, and disconnects.
+ * @throws DeployError as `connect` and `Connection.exec` do
+ */
+export async function execOnce(
+  access: Access,
+  command: string,
+  options: LoginOptions & ExecLimits,
+): Promise<ExecResult> {
+  const pool = new Reach(options);
+  try {
+    const connection = await pool.to(access);
+    return await connection.exec(command, options);
+  } finally {
+    pool.close();
   }
 }
