@@ -1,4 +1,5 @@
 import { writeFileSync } from 'node:fs';
+import type { RunnerTask, RunnerTestFile } from 'vitest';
 import { DefaultReporter, type TestCase, type TestModule, type TestSpecification } from 'vitest/node';
 import { isReal } from './lab/real-images.ts';
 
@@ -54,6 +55,11 @@ export class Reporter extends DefaultReporter {
     if (module.state() === 'failed') super.printTestModule(module);
   }
 
+  override reportSummary(files: RunnerTestFile[], errors: unknown[]): void {
+    files.forEach(unskipIfRun);
+    super.reportSummary(files, errors);
+  }
+
   override onTestRunEnd(...[modules, errors, reason]: Parameters<DefaultReporter['onTestRunEnd']>): void {
     super.onTestRunEnd(modules, errors, reason);
     const report = process.env['TEST_REPORT'];
@@ -62,6 +68,12 @@ export class Reporter extends DefaultReporter {
     if (errors.length > 0) files.push({ name: '', seconds: 0, passed: 0, complaints: errors.map(line) });
     writeFileSync(report, JSON.stringify(files));
   }
+}
+
+/** The tests that `story-runner.ts` brings along were announced as skipped, and the summary would count them twice. */
+function unskipIfRun(task: RunnerTask): void {
+  if (task.result?.state === 'pass' || task.result?.state === 'fail') task.mode = 'run';
+  if (task.type === 'suite') task.tasks.forEach(unskipIfRun);
 }
 
 function tested(module: TestModule): TestedFile {

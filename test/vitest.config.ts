@@ -32,6 +32,7 @@ export default defineConfig({
     maxWorkers: Number(process.env['TEST_WORKERS'] ?? Math.min(4, Math.max(3, availableParallelism()))),
     root: new URL('..', import.meta.url).pathname,
     globalSetup: 'test/program.ts',
+    runner: 'test/story-runner.ts',
     reporters: [new Reporter()],
     // Files share a process, and with it the modules that the first one has loaded.
     isolate: false,

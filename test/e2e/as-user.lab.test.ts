@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
+import { independentTests } from '../story-runner.ts';
 
 const UID = 4711;
 let root: string;
@@ -32,6 +33,8 @@ const owner = (path: string) => statSync(join(root, path)).uid;
 
 // Only root can give files to another user.
 describeInLab('a node that does not run as root', () => {
+  independentTests();
+
   it('owns what it writes, also data of a node that ran as root, and neither programs nor secrets', () => {
     const { status, stdout, stderr } = run('id -u; echo more >"$STARROCKS_ROOT/be/pid"');
     expect([status, stderr]).toEqual([0, '']);

@@ -17,6 +17,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { quote } from '#deploy/ssh/quote.ts';
 import { program } from '../program.ts';
 import { Sandbox, type SandboxHost } from '../sandbox/sandbox.ts';
+import { independentTests } from '../story-runner.ts';
 import { ArgvWatch } from './argv-watch.ts';
 import { lockedKey } from './locked-key.ts';
 import { Project } from './project.ts';
@@ -146,6 +147,8 @@ interface Check {
 }
 
 describe('before anything is deployed', () => {
+  independentTests();
+
   it('history has nothing to tell, and says so', async () => {
     expect(await command('history')).toEqual({ code: 0, stdout: 'No run has changed anything yet.\n', stderr: '' });
     expect(await json('history')).toEqual([]);
@@ -695,6 +698,8 @@ function processFile(pid: string, name: string): string {
 }
 
 describe('destroy', () => {
+  independentTests();
+
   /**
    * Lists what a deploy has put on the machines. Data and logs count only by name, because StarRocks goes on writing.
    */

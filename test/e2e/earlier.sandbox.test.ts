@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { hasRelease, unpackRelease } from '../old-release.ts';
 import { program } from '../program.ts';
 import { Sandbox } from '../sandbox/sandbox.ts';
+import { independentTests } from '../story-runner.ts';
 import { Project } from './project.ts';
 
 const LOADERS = ['--import', 'tsx', '--import', './compiler/sh-as-text.mjs'];
@@ -28,6 +29,8 @@ async function node(cwd: string, ...args: string[]): Promise<void> {
   const code = await new Promise(done => child.once('close', done));
   expect(code, said).toBe(0);
 }
+
+independentTests();
 
 describe.skipIf(!hasRelease('0.1.0')).each(RELEASES)('a cluster that $release deployed', old => {
   let sandbox: Sandbox;

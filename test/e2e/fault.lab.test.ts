@@ -6,6 +6,7 @@ import { setAhead } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';
 import { patience, storyRelease } from '../lab/real-images.ts';
 import { silentWay, slowWay } from '../lab/way.ts';
+import { independentTests } from '../story-runner.ts';
 import {
   becomes,
   closes,
@@ -27,6 +28,8 @@ const there = '/opt/starrocks-ha';
 /** Two clusters: one has faults, the other changes its shape. */
 describeInLab('a cluster of several machines', () => {
   describe('of its', () => {
+    independentTests();
+
     describeSideBySide('own in trouble', () => {
       let faulty: LabCluster;
       inOwnLab({ machines: 3, version, watch: observed }, made => {

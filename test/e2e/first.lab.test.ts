@@ -4,6 +4,7 @@ import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, type LabHost, type LabOptions, startLab } from '../lab/lab.ts';
 import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
+import { independentTests } from '../story-runner.ts';
 import { uutils, withoutUutils } from '../unit/machine/uutils.ts';
 import { Cluster, codesOf } from './cluster.ts';
 import { expectWhole, startByHand } from './first.ts';
@@ -28,6 +29,8 @@ describeInLab('the first cluster on real machines', () => {
   };
 
   describe('that are new in each test', () => {
+    independentTests();
+
     beforeAll(() => startMachines());
     afterAll(() => lab?.stop());
 

@@ -4,6 +4,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { Sandbox, type SandboxHost } from '../sandbox/sandbox.ts';
+import { independentTests } from '../story-runner.ts';
 import { becomes, Cluster, codesOf } from './cluster.ts';
 import { expectWhole, startByHand } from './first.ts';
 import { identities } from './identities.ts';
@@ -31,6 +32,8 @@ function makeKeystore(path: string, PASSWORD: string): void {
 }
 
 describe('a first deploy', () => {
+  independentTests();
+
   beforeEach(() => {
     cluster = new Cluster(sandbox, { hosts: sandbox.hosts.slice(0, 2) });
   });
@@ -114,6 +117,8 @@ describe('a first deploy', () => {
 });
 
 describe('three machines that are started by hand', () => {
+  independentTests();
+
   beforeEach(() => {
     cluster = new Cluster(sandbox);
   });

@@ -9,6 +9,7 @@ import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { proxyFiles } from '#compiler/clients/proxy.ts';
 import { killGroup } from '../sandbox/docker/container.ts';
+import { independentTests } from '../story-runner.ts';
 import { cluster, host } from '../unit/compiler/back/sample.ts';
 import { type FakeHttp, fakeBeHttp, fakeFeHttp, type HttpAnswer } from '../unit/starrocks/fake-loads.ts';
 
@@ -82,6 +83,8 @@ const servedBy = (): Promise<string> =>
 const PATIENT = { timeout: 60_000, interval: 200 };
 
 describe.skipIf(!canRun)('HAProxy', () => {
+  independentTests();
+
   it('drains an FE without a leader, and none that is only slow to name its leader', async () => {
     await startFe(at(1));
     await startFe(at(2), { ms: 3500 });
@@ -142,6 +145,8 @@ async function send(options: RequestOptions, rows = '') {
 }
 
 describe.skipIf(!canRun)('HAProxy and a Stream Load', () => {
+  independentTests();
+
   it('sends each one to the BE that an FE chooses, which sees the login and the headers but no row', async () => {
     await Promise.all([startBe(at(11)), startBe(at(12))]);
     const chosen = [at(12), at(11), at(11)];

@@ -16,6 +16,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { $ } from 'zx';
 import manifest from '../../package.json' with { type: 'json' };
 import { Sandbox } from '../sandbox/sandbox.ts';
+import { independentTests } from '../story-runner.ts';
 import { publish, readmeCommand } from './published.ts';
 
 const BUILT = '.github/actions/deploy/dist/index.cjs';
@@ -63,6 +64,8 @@ beforeAll(() => {
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 describe('a new repository', () => {
+  independentTests();
+
   const cluster = ['--name', 'analytics', '--hosts', '192.0.2.1,192.0.2.2,192.0.2.3'];
   const ways: readonly [string, () => { readonly install?: readonly string[]; readonly program: readonly string[] }][] =
     [

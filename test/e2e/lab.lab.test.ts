@@ -12,6 +12,7 @@ import { type CommandResult, type Lab, type LabHost, startLab, users } from '../
 import { unpackedAt } from '../lab/real-images.ts';
 import { shell } from '../lab/shell.ts';
 import { unpack } from '../real/unpack.ts';
+import { independentTests } from '../story-runner.ts';
 import { clusterYaml } from './cluster-yaml.ts';
 
 let folder = '';
@@ -25,6 +26,8 @@ afterAll(async () => {
 });
 
 describeInLab('a lab of three hosts', () => {
+  independentTests();
+
   let lab: Lab;
 
   beforeAll(async () => {
@@ -161,6 +164,8 @@ describeInLab('a lab of three hosts', () => {
 });
 
 describeInLab('a lab behind a bastion', () => {
+  independentTests();
+
   let lab: Lab;
 
   beforeAll(async () => {
@@ -191,6 +196,8 @@ describeInLab('a lab behind a bastion', () => {
 });
 
 describeInLab('the end of a lab', () => {
+  independentTests();
+
   it('leaves no process, namespace, link, control group, mount or file, and spares another lab', async () => {
     const [lab, other] = await Promise.all([
       startLab({ hosts: 2, docker: true }),

@@ -6,6 +6,7 @@ import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, type LabHost, startLab, users } from '../lab/lab.ts';
 import { patience, storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
+import { independentTests } from '../story-runner.ts';
 import { codesOf, column, problemsOf } from './cluster.ts';
 import type { ClusterOptions } from './cluster-yaml.ts';
 import { copyByHand } from './first.ts';
@@ -34,6 +35,8 @@ describeInLab('a real machine', () => {
 
   /** Each message must say what to do. */
   describe('in trouble', () => {
+    independentTests();
+
     afterEach(async () => {
       await cluster.wipe();
       await host.run('rm -rf /srv/*');

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Sandbox } from '../sandbox/sandbox.ts';
+import { independentTests } from '../story-runner.ts';
 import { publish, readmeCommand } from './published.ts';
 
 /** Each Node and each npm once: what npm hands on does not depend on the Node that runs it. */
@@ -70,6 +71,8 @@ const found = required ? await pairs() : [];
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 describe.skipIf(!required)('the commands (LAB=required downloads each Node and npm for them)', () => {
+  independentTests();
+
   let sandbox: Sandbox;
   let source: string;
   beforeAll(async () => {

@@ -3,6 +3,7 @@ import type { RunReport } from '#deploy/report/run-report.ts';
 import { describeInLab, describeSideBySide } from '../lab/describe-in-lab.ts';
 import type { LabHost } from '../lab/lab.ts';
 import { storyReleases } from '../lab/real-images.ts';
+import { independentTests } from '../story-runner.ts';
 import { BE_PORT, outcomesOf, problemsOf, QUERY_PORT, titlesOf, watched } from './cluster.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 import { expectRelease, releaseOf, switches } from './release.ts';
@@ -56,6 +57,8 @@ describeInLab('another release on real machines', () => {
       .map(step => step.host);
 
   describe('of the next series', () => {
+    independentTests();
+
     describeSideBySide('whose trial BE is cut off', () => {
       const own = olderCluster();
 

@@ -7,6 +7,7 @@ import { createConnection } from 'mysql2/promise';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { $ } from 'zx';
 import { freePlace, Sandbox } from '../sandbox/sandbox.ts';
+import { independentTests } from '../story-runner.ts';
 
 /** `npm start` as a person types it; its machines are 127.0.0.31 and the next ones. */
 let temporary: string;
@@ -104,6 +105,8 @@ function table(said: string, heading: string): Record<string, string>[] {
 const addresses = [31, 32, 33, 34].map(last => `127.0.0.${last}`);
 
 describe('npm start', () => {
+  independentTests();
+
   it('shows three machines and then a fourth, whose rows it draws as StarRocks would, and leaves nothing', async () => {
     const program = start();
     expect([await program.ended, program.said]).toEqual([0, expect.stringContaining('stopped and removed')]);
@@ -148,6 +151,8 @@ describe('npm start', () => {
 });
 
 describe('the place of that sandbox', () => {
+  independentTests();
+
   /** No other test has hosts there. */
   const network = '127.0.77';
 

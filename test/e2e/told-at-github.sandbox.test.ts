@@ -7,6 +7,7 @@ import { review as reviewed } from '#deploy/review/review.ts';
 import { GitHubServer } from '../github/server.ts';
 import { program } from '../program.ts';
 import { Sandbox } from '../sandbox/sandbox.ts';
+import { independentTests } from '../story-runner.ts';
 import { Project } from './project.ts';
 
 /** The result of a job if GitHub refuses what the Action wants to write there. */
@@ -50,6 +51,8 @@ async function action(inputs: Readonly<Record<string, string>>, env: Readonly<Re
   const code = await new Promise<number | null>(done => child.once('close', done));
   return { code, said };
 }
+
+independentTests();
 
 describe('drift', () => {
   const drift = () => action({ mode: 'drift', 'ssh-key': sandbox.privateKey });

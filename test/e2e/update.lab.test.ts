@@ -8,6 +8,7 @@ import { type Lab, startLab } from '../lab/lab.ts';
 import { patience, storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { hasRelease, type OldRelease, unpackRelease } from '../old-release.ts';
+import { independentTests } from '../story-runner.ts';
 import { type ClusterOptions, clusterYaml } from './cluster-yaml.ts';
 import { LabCluster } from './lab-cluster.ts';
 
@@ -128,6 +129,8 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
 }
 
 describeInLab('an update of the program', () => {
+  independentTests();
+
   describe.skipIf(!hasRelease('0.1.0')).each(['0.1.0', '0.2.0', '0.3.0'] as const)('from %s', release => {
     let lab: Lab;
 
