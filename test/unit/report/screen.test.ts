@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { Problem } from '#deploy/error.ts';
+import { mergeNotes, problemNote } from '#deploy/report/note.ts';
 import { questionOf } from '#deploy/report/question.ts';
-import { sameProblems, sameTexts } from '#deploy/report/same-problems.ts';
+import { sameTexts } from '#deploy/report/same-problems.ts';
 import { screen } from '#deploy/report/screen.ts';
 import { width } from '#deploy/report/table.ts';
 import { days } from './days.ts';
@@ -136,6 +137,9 @@ describe('a machine whose address is the beginning of another one', () => {
 
   it('shares its problem only with machines that have the same', () => {
     const all = [silent('10.0.0.1', '10.0.0.12'), silent('10.0.0.2', '10.0.0.22'), silent('10.0.0.3', '10.0.0.12')];
-    expect(sameProblems(all).map(({ hosts }) => hosts)).toEqual([['10.0.0.1', '10.0.0.3'], ['10.0.0.2']]);
+    expect(mergeNotes(all.map(problemNote)).map(({ places }) => places)).toEqual([
+      ['10.0.0.1', '10.0.0.3'],
+      ['10.0.0.2'],
+    ]);
   });
 });

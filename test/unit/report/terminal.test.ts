@@ -62,7 +62,7 @@ test('findings and problems tell where, what and what to do', () => {
     'never',
   );
   expect(text).toContain(
-    '10.88.0.12/starrocks-be: dead: expected Alive true, found Alive false\n    Look at docker logs.\n',
+    '10.88.0.12/starrocks-be: dead: expected Alive true, found Alive false.\n    Look at docker logs.\n',
   );
   expect(text).toContain('observe: E_NO_LEADER No FE leads.\n    Start the others.\n');
 });

@@ -87,7 +87,7 @@ test('a deploy that leaves something for later says so, what for, and whether th
   expect([done, idle].map(hasChanges)).toEqual([true, false]);
   expect(exitCode(idle)).toBe(2);
   expect(terminal(idle, 'never')).toContain(
-    'left for later Restarting 10.88.0.11 causes an outage. The same on 10.88.0.12. E_OUTAGE\n    Allow it.\n',
+    'left for later: E_OUTAGE Restarting 10.88.0.11 causes an outage. The same on 10.88.0.12.\n    Allow it.\n',
   );
   expect(summary(idle)).toContain(
     '> `E_OUTAGE` Restarting 10.88.0.11 causes an outage. The same on 10.88.0.12. Allow it.',

@@ -101,7 +101,7 @@ describe('the comment', () => {
     });
     const text = comment({ ...grown, problems: three.map(moved) }, context);
     expect(text.match(/E_FE_PORT_MOVED/g)).toHaveLength(1);
-    expect(text).toContain('> The same on 192.168.1.11–12.');
+    expect(text).toContain(' The same on 192.168.1.11–12. ');
   });
 
   it('shows what three hundred machines do in a few rows', () => {

@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { plural } from '#compiler/diagnostics/counted.ts';
 import { addressRange } from '../report/address-range.ts';
+import { newNote } from '../report/note.ts';
+import { noteOnScreen } from '../report/note-screen.ts';
 import { hostsOf, type Lacking, lackingOn, preparationText } from '../report/preparation-text.ts';
-import { marked } from '../report/wrapped.ts';
 import type { Examination, ExaminedMachine, Examiner } from '../run/examine.ts';
 import { askYesNo, canAsk } from './ask.ts';
 import { say } from './say.ts';
@@ -34,7 +35,8 @@ export async function prepareMachines(
   say('Working. Packages may take some minutes …');
   const failures = new Map<string, string[]>();
   const done = await Promise.all(seen.machines.map(one => prepareOne(examiner, one, { lacking, failures })));
-  for (const [text, where] of failures) for (const line of marked('✗', `${addressRange(where)}: ${text}`)) say(line);
+  const notes = [...failures].map(([message, places]) => newNote({ severity: 'error', places, message }));
+  for (const line of notes.flatMap(note => noteOnScreen(note, 'never'))) say(line);
   return settled(examiner, new Set(done.flat()));
 }
 

@@ -1,8 +1,11 @@
 import { plural } from '#compiler/diagnostics/counted.ts';
 import { type Colour, type Style, styled } from '../report/colour.ts';
 import { machineTable, nodeCounts } from '../report/machine-table.ts';
-import { marked, wrapped } from '../report/wrapped.ts';
+import { type Note, newNote } from '../report/note.ts';
+import { noteOnScreen } from '../report/note-screen.ts';
+import { hanging, wrapped } from '../report/wrapped.ts';
 import type { Assessment } from './assessment.ts';
+import type { Finding } from './findings.ts';
 
 /** Returns the page for people. */
 export function page(assessment: Assessment, colour: Colour): string {
@@ -11,10 +14,7 @@ export function page(assessment: Assessment, colour: Colour): string {
   const sections = [
     wrapped(headline(assessment), 0),
     machineTable(assessment.machines, paint),
-    findings.flatMap(({ level, text, todo }) => [
-      ...marked(level === 'bad' ? paint('red', '✗') : paint('yellow', '!'), text),
-      ...(todo === '' ? [] : wrapped(todo, 4).map(line => paint('dim', line))),
-    ]),
+    findings.flatMap(finding => noteOnScreen(findingNote(finding), colour)),
     next_release.length === 0 ? [] : [paint('bold', 'Releases'), ...next_release.flatMap(line => wrapped(line, 2))],
     bring_over.length === 0 ? [] : [paint('bold', 'From processes to containers'), ...bring_over.flatMap(numbered)],
     unseen.length === 0
@@ -39,7 +39,7 @@ function headline({ asked, releases, machines, findings }: Assessment): string {
   return `StarRocks ${releases.join(' and ')} at ${asked}: ${nodes.join(', ')}; ${state}.`;
 }
 
-function numbered(text: string, index: number): string[] {
-  const [first = '', ...rest] = wrapped(text, 5);
-  return [`  ${index + 1}. ${first.trimStart()}`, ...rest];
-}
+const findingNote = ({ level, text, todo }: Finding): Note =>
+  newNote({ severity: level === 'bad' ? 'error' : 'warning', message: text, hint: todo });
+
+const numbered = (text: string, index: number): string[] => hanging(`  ${index + 1}. `, text);

@@ -1,5 +1,6 @@
+import { capital } from '#compiler/diagnostics/capital.ts';
 import { shortened, visible } from '../safe-text/visible.ts';
-import { leftForLater } from './left-for-later.ts';
+import { deviationNote, type Note, placesText, postponedNotes, problemNote, warningNote } from './note.ts';
 import type { RunReport } from './run-report.ts';
 
 /** The arguments of `error`, `warning` and `notice` in @actions/core. */
@@ -21,33 +22,30 @@ const longest = 4096;
 
 /** Returns problems, findings and dangers as annotations, the worst first, at most as many as GitHub keeps. */
 export function annotations(report: RunReport): Annotation[] {
-  const all: Annotation[] = [
-    ...report.problems.map(({ code, host, step, message, hint, detail = [] }) =>
-      annotation('error', [code, host, step].filter(part => part !== null).join(', '), [
-        `${message} ${hint}`,
-        ...detail,
-      ]),
-    ),
-    ...leftForLater(report.waiting).map(({ code, what, hint }) =>
-      annotation('warning', `${code}, left for later`, [`${what} ${hint}`]),
-    ),
-    ...report.findings.map(({ kind, severity, node, expected, found, hint }) =>
-      annotation(severity, `${kind}, ${node ?? report.cluster}`, [`Expected ${expected}, found ${found}. ${hint}`]),
-    ),
-    ...report.dangers.map(danger => annotation('warning', report.cluster, [danger])),
+  const notes = [
+    ...report.problems.map(problemNote),
+    ...postponedNotes(report.waiting),
+    ...report.findings.map(finding => deviationNote(finding, report.cluster)),
+    ...report.dangers.map(danger => ({ ...warningNote(danger), places: [report.cluster] })),
   ];
-  return bounded(all);
+  return bounded(notes.map(noteAsAnnotation));
 }
 
 /** Returns at most ten annotations per level, because GitHub keeps no more. The tenth says how many are missing. */
 export const bounded = (all: readonly Annotation[]): Annotation[] =>
   (['error', 'warning', 'notice'] as const).flatMap(level => fitting(all.filter(one => one.level === level)));
 
-const annotation = (level: Annotation['level'], title: string, lines: readonly string[]): Annotation => ({
-  level,
-  title: shortened(visible(title), 200),
-  message: shortened(lines.map(visible).join('\n'), longest - 100),
-});
+function noteAsAnnotation(note: Note): Annotation {
+  const { severity, step, kind, code, message, detail, hint } = note;
+  const title = [code, kind, placesText(note), step].filter(part => part !== null).join(', ');
+  // The message of a deviation is written to follow its kind, which is in the title here.
+  const sentence = kind === null ? message : capital(message);
+  return {
+    level: severity,
+    title: shortened(visible(title), 200),
+    message: shortened([`${sentence} ${hint}`.trimEnd(), ...detail].map(visible).join('\n'), longest - 100),
+  };
+}
 
 function fitting(all: readonly Annotation[]): readonly Annotation[] {
   const last = all[kept - 1];

@@ -1,5 +1,5 @@
 import type { World } from '../world/world.ts';
-import { leftForLater } from './left-for-later.ts';
+import { placedMessage, postponedNotes } from './note.ts';
 import type { AuditRecord, RunReport } from './run-report.ts';
 
 export function auditRecord(report: RunReport, repository: string, before: World | null): AuditRecord {
@@ -20,7 +20,7 @@ export function auditRecord(report: RunReport, repository: string, before: World
     plan_digest: report.plan_digest,
     steps: report.steps.map(({ title, outcome, started, ended }) => ({ title, outcome, started, ended })),
     problems: report.problems.map(({ code, message }) => `${code}: ${message}`),
-    notes: [...report.dangers, ...leftForLater(report.waiting).map(({ what }) => `Left for later: ${what}`)],
+    notes: [...report.dangers, ...postponedNotes(report.waiting).map(note => `Left for later: ${placedMessage(note)}`)],
     ...(report.interruption === undefined ? {} : { interruption: report.interruption }),
     before: {
       frontends: rows?.frontends.map(row => row.raw) ?? [],

@@ -4,6 +4,8 @@ import type { Difference } from '#compiler/stale/difference.ts';
 import { shortened, visible } from '../safe-text/visible.ts';
 import { type Annotation, bounded } from './annotations.ts';
 import { escaped, fenced } from './markdown.ts';
+import { newNote } from './note.ts';
+import { noteAsListItem } from './note-markdown.ts';
 
 interface Found {
   readonly diagnostics: readonly Diagnostic[];
@@ -45,9 +47,8 @@ export function checkAnnotations({ diagnostics, differences }: Found, clusterFil
 /** Returns the job summary: the errors, the command that fixes them, and the patch. */
 export function checkSummary({ diagnostics, differences, patch }: Found, clusterFile: string, out: string): string {
   const errors = diagnostics.filter(({ severity }) => severity === 'error');
-  const told = diagnostics.map(
-    ({ code, file, line, column, message, hint }) =>
-      `- \`${code}\` ${escaped(`${file}:${line}:${column}`)}: ${escaped(message)} ${escaped(hint)}`,
+  const told = diagnostics.map(({ severity, code, file, line, column, message, hint }) =>
+    noteAsListItem(newNote({ severity, places: [`${file}:${line}:${column}`], code, message, hint })),
   );
   if (errors.length > 0) {
     return [`## ❌ ${escaped(clusterFile)} has ${plural(errors.length, 'error')}`, '', ...told, ''].join('\n');

@@ -1,14 +1,14 @@
 import { plural } from '#compiler/diagnostics/counted.ts';
-import { visible } from '../safe-text/visible.ts';
-import { addressRange } from './address-range.ts';
-import { alike, HERE, type Told } from './checks-text.ts';
+import { type Alike, alike, HERE, type Told } from './checks-text.ts';
 import { type Colour, styled } from './colour.ts';
-import { marked, wrapped } from './wrapped.ts';
+import { type Note, newNote } from './note.ts';
+import { fitNotes, noteOnScreen } from './note-screen.ts';
+import { wrapped } from './wrapped.ts';
 
 /** Lines of the smallest terminal that are left for results. */
 const LINES = 16;
-/** A kernel or a package manager may say much. */
-const LONGEST = 3;
+/** A kernel or a package manager may print a long message. */
+const MESSAGE_LINES = 3;
 
 /**
  * Returns the checks of `doctor` on one screen: what a deploy needs first, and then what would be better.
@@ -20,22 +20,25 @@ export function checksScreen(all: readonly Told[], next: readonly string[], colo
   const told = wrong.filter(({ one }) => one.level === 'fail' || one.changes === undefined);
   const notes = told
     .toSorted((a, b) => Number(b.one.level === 'fail') - Number(a.one.level === 'fail'))
-    .map(({ one, hosts, text }) => {
-      const isBad = one.level === 'fail';
-      const where = one.host === HERE ? '' : `${addressRange(hosts)}: `;
-      const lines = marked(styled(colour, isBad ? 'red' : 'yellow', isBad ? '✗' : '!'), `${where}${text}`);
-      const cut = lines.length > LONGEST ? [...lines.slice(0, LONGEST - 1), '  …'] : lines;
-      // A command stays on one line, so that it can be copied.
-      return isBad && one.changes === undefined && one.mend !== '' ? [...cut, `  ${visible(one.mend)}`] : cut;
-    });
-  const shown = notes.filter((_, at) => notes.slice(0, at + 1).flat().length <= LINES || at === 0);
+    .map(result => noteOnScreen(checkNote(result), colour, MESSAGE_LINES));
+  const { lines, omitted } = fitNotes(notes, LINES);
   const needed = wrong.filter(({ one }) => one.level === 'fail').length;
   const answer = needed === 0 ? 'A deploy has all that it needs.' : `A deploy needs ${plural(needed, 'thing')} first.`;
-  const left = notes.length - shown.length;
-  const more = `${left === 0 ? '' : `${left} more to know. `}--details shows all ${all.length} checks, with commands.`;
+  const more = `${omitted}--details shows all ${all.length} checks, with commands.`;
   return [
     ...wrapped(answer, 0).map(line => styled(colour, needed === 0 ? 'bold' : 'red', line)),
-    ...(shown.length === 0 ? [] : ['', ...shown.flat()]),
-    ...['', ...next, styled(colour, 'dim', more)],
+    ...(lines.length === 0 ? [] : ['', ...lines]),
+    '',
+    ...next,
+    styled(colour, 'dim', more),
   ].join('\n');
 }
+
+/** Only a failed check that `--fix` cannot repair has its command on the screen. */
+const checkNote = ({ one, hosts, text }: Alike): Note =>
+  newNote({
+    severity: one.level === 'fail' ? 'error' : 'warning',
+    places: one.host === HERE ? [] : hosts,
+    message: text,
+    command: one.level === 'fail' && one.changes === undefined ? one.mend : '',
+  });

@@ -31,7 +31,7 @@ export function allWell(all: readonly Checked[]): string[] {
 }
 
 /** The same result on several machines. */
-interface Alike {
+export interface Alike {
   readonly one: Told;
   readonly hosts: readonly string[];
   /** A sentence, with a title where it names no machine. */

@@ -7,7 +7,6 @@ import type { Review, ReviewedWave } from '../review/review.ts';
 import type { SettingChange } from '../review/setting-changes.ts';
 import { addressCell, addressRange } from './address-range.ts';
 import { gantt } from './gantt.ts';
-import { laterBox } from './left-for-later.ts';
 import {
   alerts,
   block,
@@ -22,10 +21,11 @@ import {
   TEXT_LIMIT,
 } from './markdown.ts';
 import { mermaid } from './mermaid.ts';
+import { mergedProblemNotes, problemNote } from './note.ts';
+import { noteInBox, postponedBox } from './note-markdown.ts';
 import { phaseTable } from './phase-table.ts';
 import { plannedStep } from './planned-step.ts';
 import { rowTable } from './row-table.ts';
-import { sameProblems } from './same-problems.ts';
 
 export const commentMarker = (cluster: string): string => marker('plan', cluster);
 
@@ -51,7 +51,7 @@ export function comment(review: Review, context: CommentContext, limit = TEXT_LI
     block(0, [commentMarker(review.cluster), `## ${mark(review)} ${title(review)}`, '', compared(context), '']),
     alerts('CAUTION', 1, warnings),
     problems(review.problems),
-    laterBox(1, review.waiting),
+    postponedBox(1, review.waiting),
     alerts('WARNING', 2, review.dangers),
     waves(review.waves),
     hosts(review.hosts),
@@ -76,7 +76,7 @@ export const failedComment = (cluster: string, problem: Problem, commit: string)
     `## ❌ ${escaped(cluster)}: planning failed`,
     '',
     '> [!CAUTION]',
-    reason(problem),
+    noteInBox(problemNote(problem)),
     '> The earlier plan in this comment is no longer valid.  ',
     '',
     forCommit({ commit }),
@@ -107,15 +107,10 @@ function problems(all: readonly Problem[]): Section {
     rank: 1,
     lines: 'reasons',
     before: ['> [!CAUTION]', '> **A deploy would refuse this.**  '],
-    body: sameProblems(all).map(({ problem, hosts }) => {
-      const others = hosts.length < 2 ? '' : `> The same on ${escaped(addressRange(hosts.slice(1)))}.  `;
-      return [reason(problem), others].filter(line => line !== '').join('\n');
-    }),
+    body: mergedProblemNotes(all).map(noteInBox),
     after: [''],
   };
 }
-
-const reason = ({ code, message, hint }: Problem): string => `> \`${code}\` ${escaped(message)} ${escaped(hint)}  `;
 
 const CHANGE: Record<HostRow['change'], string> = {
   new: '🟢&nbsp;new',

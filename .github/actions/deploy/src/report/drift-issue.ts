@@ -3,12 +3,13 @@ import { groupBy } from '../group-by.ts';
 import { withoutAddress } from './address-in-text.ts';
 import { addressCell } from './address-range.ts';
 import { block, escaped, head, marker, NO_SECTION, page, row, runLink, type Section, TEXT_LIMIT } from './markdown.ts';
+import { colonPrefix, deviationNote, type Note, problemNote } from './note.ts';
 import type { RunReport } from './run-report.ts';
 import { verdict } from './verdict.ts';
 
 export const driftMarker = (cluster: string): string => marker('drift', cluster);
 
-/** A single difference from cluster.yaml. */
+/** A row of the issue's table: one difference from cluster.yaml. */
 export interface Drift {
   readonly where: string;
   readonly what: string;
@@ -16,14 +17,16 @@ export interface Drift {
   readonly name: string;
 }
 
+const driftOf = ({ places, kind, message, hint }: Note, name: string): Drift => ({
+  where: places[0] ?? 'cluster',
+  what: `${colonPrefix(kind)}${message} ${hint}`.trimEnd(),
+  name,
+});
+
 /** Returns the unreachable machines, the steps that a deploy would run, and the findings; [] if all is as declared. */
 export function drifts(report: RunReport): Drift[] {
   if (report.outcome === 'converged') return [];
-  const problems = report.problems.map(({ host, code, message }) => ({
-    where: host ?? 'cluster',
-    what: message,
-    name: code,
-  }));
+  const problems = report.problems.map(problem => driftOf({ ...problemNote(problem), hint: '' }, problem.code));
   const told = new Set(problems.map(one => one.where));
   const unreached = report.hosts
     .filter(({ outcome, address }) => outcome === 'failed' && !told.has(address))
@@ -34,19 +37,11 @@ export function drifts(report: RunReport): Drift[] {
       const name = `a deploy would ${title}`;
       return { where: host ?? 'cluster', what: `${name}: ${reason}`, name };
     });
-  const later = (report.waiting ?? []).map(({ host, code, message, hint }) => ({
-    where: host ?? 'cluster',
-    what: `${message} ${hint}`,
-    name: `left for later: ${code}`,
-  }));
+  const later = (report.waiting ?? []).map(problem => driftOf(problemNote(problem), `left for later: ${problem.code}`));
   const findings = report.findings
     // A dead node on a machine in maintenance is only a warning, and no drift.
     .filter(({ kind, severity }) => kind !== 'dead' || severity === 'error')
-    .map(({ node, kind, expected, found, hint }) => ({
-      where: node ?? 'cluster',
-      what: `${kind}: expected ${expected}, found ${found}. ${hint}`,
-      name: kind,
-    }));
+    .map(finding => driftOf(deviationNote(finding, 'cluster'), finding.kind));
   const all = [...unreached, ...problems, ...steps, ...later, ...findings];
   return [...new Map(all.map(drift => [`${drift.where} ${drift.what}`, drift])).values()];
 }

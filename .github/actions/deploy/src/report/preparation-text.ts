@@ -1,7 +1,8 @@
 import type { Found } from '../conditions/condition.ts';
 import type { Change } from '../conditions/fix.ts';
 import { addressRange } from './address-range.ts';
-import { marked } from './wrapped.ts';
+import { noticeNote } from './note.ts';
+import { noteOnScreen } from './note-screen.ts';
 
 /** Something that a machine lacks, and that a program may give it. */
 export interface Lacking {
@@ -28,7 +29,7 @@ export function preparationText(all: readonly Lacking[]): string[] {
   return [
     ...[...lines].map(([text, hosts]) => `${text}${where(addressRange(hosts))}`),
     ...[...alike].map(([range, texts]) => `Settings of the kernel: ${texts.join(', ')}${where(range)}`),
-  ].flatMap(text => marked('·', text));
+  ].flatMap(text => noteOnScreen(noticeNote(text), 'never'));
 }
 
 const add = (to: Map<string, string[]>, key: string, value: string): void =>

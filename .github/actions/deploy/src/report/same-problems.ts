@@ -4,7 +4,7 @@ import { addressAt, withoutAddress } from './address-in-text.ts';
 import { addressRange } from './address-range.ts';
 
 /** A problem and all machines that have it. */
-export interface SharedProblem {
+interface SharedProblem {
   /** The problem of the first machine. */
   readonly problem: Problem;
   /** [] if the problem is about no machine. */
@@ -13,7 +13,7 @@ export interface SharedProblem {
 
 /** Joins problems that differ only in the machine's address. */
 export function sameProblems(all: readonly Problem[]): SharedProblem[] {
-  const groups = groupBy(all, ({ code, host, step, message }) => keyOf(`${code} ${step} ${message}`, host));
+  const groups = groupBy(all, ({ code, host, step, message }) => keyWithoutHost(`${code} ${step} ${message}`, host));
   return [...groups.values()].map(group => ({ problem: group[0], hosts: group.flatMap(({ host }) => host ?? []) }));
 }
 
@@ -23,7 +23,7 @@ export function sameProblems(all: readonly Problem[]): SharedProblem[] {
  */
 export function sameTexts(texts: readonly string[], addresses: ReadonlySet<string>): string[] {
   const told = texts.map(text => ({ text, host: firstAddress(text, addresses) }));
-  return [...groupBy(told, ({ text, host }) => keyOf(text, host)).values()].map(([{ text }, ...others]) => {
+  return [...groupBy(told, ({ text, host }) => keyWithoutHost(text, host)).values()].map(([{ text }, ...others]) => {
     const hosts = others.flatMap(({ host }) => host ?? []);
     return alsoOn(text, hosts);
   });
@@ -33,7 +33,9 @@ export function sameTexts(texts: readonly string[], addresses: ReadonlySet<strin
 export const alsoOn = (text: string, others: readonly string[]): string =>
   others.length === 0 ? text : `${text} The same on ${addressRange(others)}.`;
 
-const keyOf = (text: string, host: string | null): string => (host === null ? text : `${withoutAddress(text, host)}\0`);
+/** Returns a key that texts share if they differ only in their host. No text without a host has the same key. */
+export const keyWithoutHost = (text: string, host: string | null): string =>
+  host === null ? text : `${withoutAddress(text, host)}\0`;
 
 function firstAddress(text: string, addresses: ReadonlySet<string>): string | null {
   const named = [...addresses].filter(address => addressAt(text, address) >= 0);

@@ -6,12 +6,10 @@ import { addressCell } from './address-range.ts';
 import { failure } from './failure-lead.ts';
 import { interruptionText } from './interruption-text.ts';
 import { keyColumns } from './key-columns.ts';
-import { laterBox } from './left-for-later.ts';
 import {
   alerts,
   block,
   escaped,
-  fenced,
   head,
   NO_SECTION,
   page,
@@ -20,6 +18,8 @@ import {
   type Section,
   SUMMARY_LIMIT,
 } from './markdown.ts';
+import { problemNote } from './note.ts';
+import { noteAsListItem, postponedBox } from './note-markdown.ts';
 import { phaseTable } from './phase-table.ts';
 import { rowTable } from './row-table.ts';
 import type { HostOutcome, RunReport, StepOutcome } from './run-report.ts';
@@ -36,7 +36,7 @@ export function summary(report: RunReport, limit = SUMMARY_LIMIT): string {
     block(0, report.why === null ? [] : [`By ${escaped(report.actor ?? 'somebody')}: ${escaped(report.why)}`, '']),
     ...(bad ? failure(report) : []),
     block(1, report.interruption === undefined ? [] : [escaped(interruptionText(report.interruption)), '']),
-    laterBox(2, report.waiting),
+    postponedBox(2, report.waiting),
     alerts('WARNING', 3, report.dangers),
     ...(bad ? [] : [problems(report.problems), diagnoses(report.diagnoses), findings(report.findings)]),
     phaseTable(report.waves, report.steps),
@@ -89,16 +89,7 @@ function table(rank: number, lines: string, title: string, names: readonly strin
 }
 
 const problems = (all: readonly Problem[]): Section =>
-  list(
-    2,
-    'problems',
-    'Problems',
-    all.map(({ code, host, step, message, hint, detail = [] }) => {
-      const where = [host, step].filter(part => part !== null).map(part => `${escaped(part)}: `);
-      const text = `- \`${code}\` ${where.join('')}${escaped(message)} **${escaped(hint)}**`;
-      return [text, ...fenced(detail).map(line => `  ${line}`)].join('\n');
-    }),
-  );
+  list(2, 'problems', 'Problems', all.map(problemNote).map(noteAsListItem));
 
 const findings = (all: readonly Deviation[]): Section =>
   table(

@@ -3,10 +3,10 @@ import { type Colour, type Style, styled } from './colour.ts';
 import { bars } from './gantt.ts';
 import { clientText, impactText } from './impact-text.ts';
 import { interruptionText } from './interruption-text.ts';
-import { laterText, leftForLater } from './left-for-later.ts';
 import { machineTable } from './machine-table.ts';
 import { ALL, nodeTable, type Room } from './node-table.ts';
-import { problemText } from './problem-text.ts';
+import { deviationNote, diagnosisNote, type Note, postponedNotes, problemNote, warningNote } from './note.ts';
+import { noteInLog } from './note-log.ts';
 import { restOfRows } from './row-table.ts';
 import type { HostOutcome, RunReport, StepOutcome } from './run-report.ts';
 import { mysqlTable, padded, width } from './table.ts';
@@ -32,6 +32,7 @@ const stepStyle: Record<StepOutcome, Style> = {
 /** Returns the run as plain text for a terminal or a log. Each line about a host starts with its address. */
 export function terminal(report: RunReport, colour: Colour, room: Room = ALL): string {
   const paint = (style: Style, text: string) => styled(colour, style, text);
+  const logged = (notes: readonly Note[]) => notes.map(note => noteInLog(note, colour));
   const blocks = [
     report.steps.map(step => {
       const time = took(step);
@@ -42,7 +43,7 @@ export function terminal(report: RunReport, colour: Colour, room: Room = ALL): s
     report.timeline.length > 0 ? impactLines(report) : [],
     report.timeline.length > 0 ? clientLines(report) : [],
     report.timeline.length > 0 ? rowLines(report) : [],
-    report.dangers.map(danger => `${paint('yellow', 'warning')} ${visible(danger)}`),
+    logged(report.dangers.map(warningNote)),
     hostLines(report, paint),
     report.machines === undefined || report.machines.length === 0 ? [] : machineTable(report.machines, paint),
     [
@@ -52,17 +53,10 @@ export function terminal(report: RunReport, colour: Colour, room: Room = ALL): s
       mysqlTable(report.proxies ?? []),
       mysqlTable(report.tools ?? []),
     ].filter(table => table !== ''),
-    report.findings.map(({ node, kind, severity, expected, found, hint }) => {
-      const style = severity === 'error' ? 'red' : 'yellow';
-      const what = `${paint(style, kind)}: expected ${visible(expected)}, found ${visible(found)}`;
-      return `${visible(node ?? report.cluster)}: ${what}\n    ${visible(hint)}`;
-    }),
-    report.diagnoses.map(
-      ({ node, code, seen, cause, todo }) =>
-        `${visible(node)}: ${paint('red', visible(code))} ${visible(cause)}\n    seen: ${visible(seen)}\n    ${visible(todo)}`,
-    ),
-    leftForLater(report.waiting).map(one => laterText(one, colour)),
-    report.problems.map(problem => problemText(problem, colour)),
+    logged(report.findings.map(finding => deviationNote(finding, report.cluster))),
+    logged(report.diagnoses.map(diagnosisNote)),
+    logged(postponedNotes(report.waiting)),
+    logged(report.problems.map(problemNote)),
     report.advice.map(one => paint('dim', visible(one))),
     [
       ...(report.interruption === undefined ? [] : [visible(interruptionText(report.interruption))]),

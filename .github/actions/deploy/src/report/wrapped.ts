@@ -4,10 +4,16 @@ import { width } from './table.ts';
 /** Width of the page: it looks the same in every terminal, mail and chat. */
 export const COLUMNS = 80;
 
-/** Returns a paragraph behind a mark of one column. */
-export function marked(mark: string, text: string): string[] {
-  const [first = '', ...rest] = wrapped(text, 2);
-  return [`${mark} ${first.trimStart()}`, ...rest];
+/** Wraps a text behind a prefix without colour, such as `  1. `. The following lines are indented as far. */
+export function hanging(prefix: string, text: string): string[] {
+  const [first = '', ...rest] = wrapped(text, width(prefix));
+  return [`${prefix}${first.trimStart()}`, ...rest];
+}
+
+/** Cuts a text to `count` lines. The last of them is then `…`, indented like the line that it replaces. */
+export function firstLines(count: number, lines: readonly string[]): string[] {
+  if (lines.length <= count) return [...lines];
+  return [...lines.slice(0, count - 1), (lines[count - 1] ?? '').replace(/\S.*|$/, '…')];
 }
 
 /** Breaks a text between words and indents each line; a longer word, such as a table's name, breaks anywhere. */

@@ -1,0 +1,47 @@
+import type { Problem } from '../error.ts';
+import { escaped, fenced, NO_SECTION, type Section } from './markdown.ts';
+import { colonPrefix, type Note, placesText, postponedNotes } from './note.ts';
+
+/** Renders a note as an item of a list, with its detail below it. */
+export const noteAsListItem = (note: Note): string =>
+  [`- ${oneLine(note)}`, ...fenced(note.detail).map(line => `  ${line}`)].join('\n');
+
+/** Renders a note as one line in a coloured box, without its step and its detail. */
+export const noteInBox = (note: Note): string => `> ${oneLine({ ...note, step: null })}  `;
+
+function oneLine(note: Note): string {
+  const { step, kind, code, message, hint } = note;
+  const text = `${escaped(colonPrefix(placesText(note), step, kind))}${escaped(message)} ${escaped(hint)}`;
+  return code === null ? text : `\`${code}\` ${text}`;
+}
+
+/**
+ * Renders a note as the paragraphs that explain a failed run, without its detail.
+ * @param cause the note of a diagnosis that explains it, whose hint replaces the note's own
+ */
+export function noteAsParagraphs(note: Note, cause: Note | undefined): string[] {
+  const { places, step, kind, code, message } = note;
+  const doing = step?.replace(` on ${places[0]}`, '') ?? null;
+  const where = [placesText(note), doing].filter(part => part !== null).join(', ') || 'The cluster';
+  return [
+    `**${escaped(where)}:** ${escaped(`${colonPrefix(kind)}${message}`)}${code === null ? '' : ` \`${code}\``}`,
+    ...(cause === undefined
+      ? []
+      : [`**Most likely cause:** ${escaped(cause.message)} Seen: ${escaped(cause.detail.join(' '))}`]),
+    `**Next:** ${escaped((cause ?? note).hint)}`,
+  ];
+}
+
+/** Returns the box with the changes that a deploy leaves for a later run. Their details follow below it. */
+export function postponedBox(rank: number, waiting: readonly Problem[] | undefined): Section {
+  const notes = postponedNotes(waiting);
+  if (notes.length === 0) return NO_SECTION;
+  const detail = notes.flatMap(note => fenced(note.detail));
+  return {
+    rank,
+    lines: 'reasons',
+    before: ['> [!WARNING]', '> **This is left for later. A deploy does everything else.**  '],
+    body: notes.map(noteInBox),
+    after: ['', ...(detail.length === 0 ? [] : [...detail, ''])],
+  };
+}

@@ -1,0 +1,96 @@
+import { describe, expect, it } from 'vitest';
+import type { Problem } from '#deploy/error.ts';
+import { mergedProblemNotes, newNote, postponedNotes } from '#deploy/report/note.ts';
+import { noteInLog } from '#deploy/report/note-log.ts';
+import { noteAsListItem, noteAsParagraphs, noteInBox } from '#deploy/report/note-markdown.ts';
+import { fitNotes, noteOnScreen } from '#deploy/report/note-screen.ts';
+import { summary } from '#deploy/report/summary.ts';
+import { report } from './sample.ts';
+
+const hosts = Array.from({ length: 30 }, (_, at) => `10.0.0.${at + 1}`);
+
+const problemOn = (host: string, message: string): Problem => ({
+  code: 'E_OUTAGE',
+  host,
+  step: 'plan',
+  message,
+  hint: 'Allow it.',
+});
+
+describe('one note', () => {
+  const note = newNote({
+    severity: 'error',
+    places: hosts,
+    step: 'start starrocks-be',
+    code: 'E_NOT_READY',
+    message: 'The BE exits soon after each start, and the leader has not shown it alive within 300 s.',
+    detail: ['error read config file.'],
+    hint: 'Correct be_conf.',
+  });
+
+  it('on the screen', () => {
+    expect(noteOnScreen(note, 'never').join('\n')).toMatchInlineSnapshot(`
+      "✗ 10.0.0.1–30: The BE exits soon after each start, and the leader has not shown
+        it alive within 300 s. E_NOT_READY
+        | error read config file.
+        Correct be_conf."
+    `);
+  });
+
+  it('in a log', () => {
+    expect(noteInLog(note, 'never')).toMatchInlineSnapshot(`
+      "10.0.0.1–30: start starrocks-be: E_NOT_READY The BE exits soon after each start, and the leader has not shown it alive within 300 s.
+          | error read config file.
+          Correct be_conf."
+    `);
+  });
+
+  it('in markdown', () => {
+    const forms = [noteAsListItem(note), noteInBox(note), ...noteAsParagraphs(note, undefined)];
+    expect(forms).toMatchInlineSnapshot(`
+      [
+        "- \`E_NOT_READY\` 10.0.0.1–30: start starrocks-be: The BE exits soon after each start, and the leader has not shown it alive within 300 s. Correct be&#95;conf.
+        
+        \`\`\`
+        error read config file.
+        \`\`\`",
+        "> \`E_NOT_READY\` 10.0.0.1–30: The BE exits soon after each start, and the leader has not shown it alive within 300 s. Correct be&#95;conf.  ",
+        "**10.0.0.1–30, start starrocks-be:** The BE exits soon after each start, and the leader has not shown it alive within 300 s. \`E_NOT_READY\`",
+        "**Next:** Correct be&#95;conf.",
+      ]
+    `);
+  });
+});
+
+describe('the same problem on several machines', () => {
+  it('names each machine once, if the message names the first', () => {
+    const notes = mergedProblemNotes(hosts.map(host => problemOn(host, `${host} is full.`)));
+    expect(notes).toMatchObject([{ places: [], message: '10.0.0.1 is full. The same on 10.0.0.2–30.' }]);
+  });
+
+  it('keeps all machines, if the message names none', () => {
+    const notes = postponedNotes(hosts.map(host => problemOn(host, 'The disk is full.')));
+    expect(notes).toMatchObject([{ severity: 'warning', places: hosts, message: 'The disk is full.' }]);
+  });
+
+  it('does not repeat a machine that has it twice', () => {
+    const twice = problemOn('10.0.0.1', '10.0.0.1 is full.');
+    expect(mergedProblemNotes([twice, twice])).toMatchObject([{ message: twice.message }]);
+  });
+});
+
+it('a command stays on one line of the screen, however long it is', () => {
+  const command = `echo ${'word '.repeat(30)}end`;
+  const note = newNote({ severity: 'error', message: 'Missing.', command });
+  expect(noteOnScreen(note, 'never')).toEqual(['✗ Missing.', `  ${command}`]);
+});
+
+it('a short note does not take the place of a more important one that does not fit', () => {
+  expect(fitNotes([['a'], ['b', 'b', 'b'], ['c']], 3)).toEqual({ lines: ['a'], omitted: '2 more to know. ' });
+  expect(fitNotes([['a', 'b', 'c']], 2)).toEqual({ lines: ['a', 'b'], omitted: '' });
+});
+
+it('an @ before a space stays text among the folded problems of a summary', () => {
+  const problems = ['One.', 'Two.', 'Three.', 'At @ 0x7f.'].map(message => problemOn('10.0.0.1', message));
+  expect(summary(report({ outcome: 'failed', problems }))).toContain('At @<!-- --> 0x7f.');
+});
