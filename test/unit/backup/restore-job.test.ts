@@ -28,9 +28,14 @@ beforeEach(async () => {
     forward: () => dial(port),
   }));
   sql = new ClusterSql({
-    ...{ frontends: () => asks, leader: async () => `${leader.port}`, password: null },
-    way: ({ address }) => ({ user: 'root', timeoutMs: 10_000, connect: () => dial(Number(address)) }),
-    ...{ querySeconds: 10, reconnect: async () => true, limitMs: 0, pauseMs: 0 },
+    user: 'root',
+    password: null,
+    query_port: 9030,
+    timeoutMs: 10_000,
+    retry: { limitMs: 0, pauseMs: 0 },
+    frontends: () => asks,
+    leader: async () => `${leader.port}`,
+    reconnect: async () => true,
   });
   // The session is with the follower at first.
   await sql.query('SET time_zone = "UTC"');

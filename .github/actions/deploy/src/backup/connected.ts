@@ -1,5 +1,4 @@
 import { Machines } from '../run/fleet.ts';
-import { Logins } from '../run/logins.ts';
 import type { RunOptions } from '../run/run-state.ts';
 import type { BackupBucket } from '../starrocks/backup/backup-bucket.ts';
 import { ClusterSql } from '../starrocks/backup/cluster-sql.ts';
@@ -26,18 +25,20 @@ export class Connected {
     const { user = ROOT, fe_ports, timeouts } = cluster;
     this.machines = new Machines(options);
     const { live } = this.machines;
-    const timeoutMs = timeouts.query * 1000;
     const { settings, bucket } = backupPlace(options, this.machines);
     this.settings = settings;
     this.bucket = bucket;
-    const logins = new Logins([], { user, port: fe_ports.query_port, timeoutMs });
     this.sql = new ClusterSql({
-      ...{ frontends: () => live.frontends(), way: ask => logins.way(ask), password: options.password, ...gap },
+      user,
+      password: options.password,
+      query_port: fe_ports.query_port,
+      timeoutMs: timeouts.query * 1000,
+      retry: gap,
+      frontends: () => live.frontends(),
       leader: async () => {
         const rows = await live.rows({ hosts: this.hosts, cluster: unknown('not asked yet') });
         return rows.known ? rows.value.leader : null;
       },
-      querySeconds: timeouts.query,
       reconnect: async () => {
         // Locks end with their connections.
         if (this.machines.locked.size > 0) return false;

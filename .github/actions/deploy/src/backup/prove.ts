@@ -8,7 +8,7 @@ import { inProofDatabase, removeLeftProofs } from '../starrocks/backup/proof-dat
 import { type Restored, restoreDatabase } from '../starrocks/backup/restore-database.ts';
 import { type Counted, isUnchanged, type RowCounts } from '../starrocks/backup/row-counts.ts';
 import { samplesOf } from '../starrocks/backup/samples.ts';
-import { clause } from '../starrocks/sql-reader.ts';
+import { clause } from '../starrocks/sql-failure.ts';
 import type { BucketRun } from './bucket-run.ts';
 import { checkBeforeRestore, markDamaged } from './check-backups.ts';
 import { lostRows } from './lost-rows.ts';

@@ -9,8 +9,7 @@ import {
   rowsOf,
   tableNamed,
 } from '../starrocks/backup/swap-table.ts';
-import { SqlFailure } from '../starrocks/sql-failure.ts';
-import { clause } from '../starrocks/sql-reader.ts';
+import { clause, SqlFailure } from '../starrocks/sql-failure.ts';
 import type { BucketRun } from './bucket-run.ts';
 
 /**

@@ -2,6 +2,7 @@ import type { Duplex } from 'node:stream';
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ToolKind } from '#compiler/contract/cluster-json.ts';
 import { deadline } from '../deadline.ts';
+import { DeployError } from '../error.ts';
 import { closedPort } from '../ssh/closed-port.ts';
 import { majority } from '../world/gates.ts';
 import { ROOT } from '../world/place.ts';
@@ -11,11 +12,11 @@ import { type ClusterRows, type Known, known, unknown } from '../world/world.ts'
 import { readDeclared, type ToRead } from './by-sql.ts';
 import type { Sql } from './client.ts';
 import { httpGet } from './http-get.ts';
-import { type Account, aboutPassword, login } from './login.ts';
+import { type Account, aboutPassword, login, type SqlAccess } from './login.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { checkRights } from './rights.ts';
 import { frontendRows } from './rows.ts';
-import { SqlFailure } from './sql-failure.ts';
+import { errorClause, SqlFailure } from './sql-failure.ts';
 import { type TabletCounts, tabletCounts } from './tablet-health.ts';
 import { withReports } from './tablet-reports.ts';
 import { membersInUtc, SESSION_IN_UTC } from './utc.ts';
@@ -60,7 +61,7 @@ export async function observeCluster(
       reasons.push(`${fe.address}: none of its rows says LEADER`);
     } catch (error) {
       if (aboutPassword(error) || (error instanceof SqlFailure && error.fault === 'no-privilege')) refused ??= error;
-      reasons.push(`${fe.address}: ${clause(error)}`);
+      reasons.push(`${fe.address}: ${errorClause(error)}`);
     }
   }
   // 3.3.0 to 3.3.3 never show the role LEADER, but their rows come from the leader too.
@@ -148,6 +149,17 @@ export async function probe(
   }
 }
 
+/** For work with one FE that may take longer than one time limit: the limit holds for each statement instead. */
+export function sqlAccessTo({ address, forward }: Ask, options: FeOptions): SqlAccess {
+  const { query_port, user, password, timeoutMs, volume } = options;
+  const connect = () =>
+    forward(address, query_port).catch(error => {
+      if (error instanceof DeployError || closedPort(error)) throw error;
+      throw new SqlFailure('closed', `${hostPort(address, query_port)} cannot be reached: ${error}`);
+    });
+  return { connect, user, password, timeoutMs, volume };
+}
+
 /** Asks one FE in a session of its own. @throws also if the FE does not answer everything within the limit */
 export const inFeSession = <T>(
   ask: Ask,
@@ -161,7 +173,7 @@ export const askFe = <T>(ask: Ask, options: FeOptions, work: (sql: Sql) => Promi
 
 /** The same, but returns the reason instead of an error. */
 export const observeFe = <T>(ask: Ask, options: FeOptions, work: (sql: Sql) => Promise<T>): Promise<Known<T>> =>
-  inFeSession(ask, options, work).then(known, error => unknown(clause(error)));
+  inFeSession(ask, options, work).then(known, error => unknown(errorClause(error)));
 
 /** The SSH connection itself failed, so the state of the node is unknown. */
 class NoWay extends Error {}
@@ -181,7 +193,7 @@ export async function bounded<T>(
     const stream = await forward(address, port).catch(error => {
       throw closedPort(error)
         ? new SqlFailure('closed', `${hostPort(address, port)} is closed`)
-        : new NoWay(clause(error));
+        : new NoWay(errorClause(error));
     });
     // Without this handler, a stream that breaks while it is not read would end the process.
     stream.on('error', () => undefined);
@@ -197,9 +209,6 @@ export async function bounded<T>(
     for (const stream of streams) stream.destroy();
   }
 }
-
-const clause = (error: unknown): string =>
-  (error instanceof Error ? error.message : String(error)).trim().replace(/\.$/, '');
 
 async function clusterRows(
   { address: asked, clock_skew_ms }: Ask,

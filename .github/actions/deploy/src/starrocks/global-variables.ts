@@ -7,8 +7,7 @@ import type { GlobalVariable } from '../world/world.ts';
 import type { Sql } from './client.ts';
 import { sqlName } from './quoting.ts';
 import type { SqlRow } from './rows.ts';
-import { SqlFailure } from './sql-failure.ts';
-import { clause } from './sql-reader.ts';
+import { clause, SqlFailure } from './sql-failure.ts';
 import { passes } from './texts.ts';
 
 /** Without it, SHOW leaves out variables that SET takes, such as exec_mem_limit. */

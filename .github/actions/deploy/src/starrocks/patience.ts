@@ -1,11 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SqlFailure } from './sql-failure.ts';
-import { passes } from './texts.ts';
+import { isTransientFailure, SqlFailure } from './sql-failure.ts';
 
-/** How long a statement is tried again; with the limit 0 it is tried once. */
+/** When and for how long an attempt is repeated. */
 export interface Patience {
+  /** No attempt is repeated after this time. With 0 there is only one. */
   readonly limitMs: number;
   readonly pauseMs: number;
+  /** Decides after each failure within the limit, and may prepare the next attempt. Default: `isTransientFailure`. */
+  readonly shouldRetry?: (error: unknown) => boolean | Promise<boolean>;
 }
 
 /** An election takes 2 to 3 s after a stop, 40 to 50 s after a cut (seen). */
@@ -15,12 +17,12 @@ export const ELECTION: Patience = { limitMs: 90_000, pauseMs: 500 };
 export const AGAIN = Symbol('again');
 
 /**
- * Repeats an attempt while the metadata lock is taken or no FE leads.
+ * Repeats an attempt as the policy says: by default while the metadata lock is taken, no FE leads, or none answers.
  * @param attempt may return `AGAIN` until `isLate` says that the limit is over
- * @throws what the attempt throws, unless that may pass and time is left
+ * @throws the error of the last attempt
  */
 export async function patiently<T>(
-  { limitMs, pauseMs }: Patience,
+  { limitMs, pauseMs, shouldRetry = isTransientFailure }: Patience,
   attempt: (isLate: () => boolean) => Promise<T | typeof AGAIN>,
 ): Promise<T> {
   const end = performance.now() + limitMs;
@@ -30,8 +32,36 @@ export async function patiently<T>(
       const result = await attempt(isLate);
       if (result !== AGAIN) return result;
     } catch (error) {
-      if (!(error instanceof SqlFailure && passes(error.fault)) || isLate()) throw error;
+      if (isLate() || !(await shouldRetry(error))) throw error;
     }
     await sleep(pauseMs);
   }
+}
+
+interface FailoverOptions {
+  /** Returns true if the other candidates would fail in the same way, so that they are not tried. */
+  readonly isFinal?: (error: unknown) => boolean;
+  /** Thrown if there is no candidate. */
+  readonly noCandidate?: Error;
+}
+
+/**
+ * Connects to one candidate after the other, and returns the first connection that succeeds.
+ * @throws the error of the last one that was tried
+ */
+export async function connectToAny<Candidate, Connection>(
+  candidates: Iterable<Candidate>,
+  connect: (candidate: Candidate) => Promise<Connection>,
+  { isFinal, noCandidate = new SqlFailure('no-leader', 'No FE can be reached.') }: FailoverOptions = {},
+): Promise<Connection> {
+  let failure: unknown = noCandidate;
+  for (const candidate of candidates) {
+    try {
+      return await connect(candidate);
+    } catch (error) {
+      if (isFinal?.(error) === true) throw error;
+      failure = error;
+    }
+  }
+  throw failure;
 }

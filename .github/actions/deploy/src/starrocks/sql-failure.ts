@@ -1,6 +1,6 @@
 import { DeployError, type Problem } from '../error.ts';
 import { redact } from '../safe-text/redact.ts';
-import type { Fault } from './texts.ts';
+import { type Fault, passes } from './texts.ts';
 
 const advice: Record<Fault, Pick<Problem, 'code' | 'hint'>> = {
   'access-denied': {
@@ -52,6 +52,9 @@ export class SqlFailure extends DeployError {
   }
 }
 
+/** Returns true if the same statement may succeed later: the metadata lock is taken, no FE leads, or none answers. */
+export const isTransientFailure = (error: unknown): boolean => error instanceof SqlFailure && passes(error.fault);
+
 /** Returns the statements that give the user the privilege that StarRocks names; NODE comes only with a role. */
 function grantOf(message: string, user: string): string {
   const [, privilege = 'NODE', on] = /the ([A-Z ]+)\b.* privilege\(s\) on (.+?) for this/.exec(message) ?? [];
@@ -65,3 +68,15 @@ export function noRowsIfGone(error: unknown): never[] {
   if (error instanceof SqlFailure && error.fault === 'does-not-exist') return [];
   throw error;
 }
+
+/** Returns the message of any error without its full stop, as part of a sentence. */
+export const errorClause = (error: unknown): string =>
+  (error instanceof Error ? error.message : String(error)).trim().replace(/\.$/, '');
+
+/** Returns only StarRocks' own words of a message, on one line and without the one or two full stops at their end. */
+export const clause = (message: string): string =>
+  message
+    .replace(/^StarRocks answers: /, '')
+    .replace(/\s+/g, ' ')
+    .trim()
+    .replace(/\.+$/, '');

@@ -46,7 +46,7 @@ export async function surveyCluster(access: SurveyAccess, limits: SurveyLimits =
   const end = performance.now() + limits.time;
   const reader = readerOf(access, limits, end);
   try {
-    await reader.logIn();
+    await reader.connect();
     await reader.set(SESSION_IN_UTC);
     // StarRocks itself ends a query that this look no longer waits for.
     await reader.set(`SET query_timeout = ${Math.ceil((0.8 * limits.statement) / 1000)}`);
@@ -99,7 +99,7 @@ const mapped = <From, To>(answer: Known<From>, change: (value: From) => To): Kno
 export async function surveyMembers(access: SurveyAccess, limits: SurveyLimits = LIMITS): Promise<Members> {
   const reader = readerOf(access, limits, performance.now() + limits.time);
   try {
-    await reader.logIn();
+    await reader.connect();
     return await members(reader);
   } finally {
     reader.close();

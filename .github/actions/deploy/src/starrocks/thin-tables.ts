@@ -10,8 +10,7 @@ import { login } from './login.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { type DataTable, OWN_DATABASE, partitionsByReplicas, partitionsStatement } from './replicas.ts';
 import { hasRole } from './rows.ts';
-import { SqlFailure } from './sql-failure.ts';
-import { clause } from './sql-reader.ts';
+import { clause, SqlFailure } from './sql-failure.ts';
 import type { SurveyAccess, SurveyLimits } from './survey-access.ts';
 import { byReplicas, SEES_EVERYTHING, thinTables, thinTablesStatement } from './survey-statements.ts';
 

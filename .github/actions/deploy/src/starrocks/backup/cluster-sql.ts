@@ -1,35 +1,30 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError, orNull } from '../../error.ts';
 import type { Sql } from '../client.ts';
-import type { Ask } from '../cluster-state.ts';
+import { type Ask, type FeOptions, sqlAccessTo } from '../cluster-state.ts';
 import { aboutPassword, login } from '../login.ts';
-import type { SqlWay } from '../replace-password.ts';
+import { connectToAny, type Patience } from '../patience.ts';
 import type { SqlRow } from '../rows.ts';
-import { SqlFailure } from '../sql-failure.ts';
-import { passes } from '../texts.ts';
+import { isTransientFailure, SqlFailure } from '../sql-failure.ts';
+import { SqlSession } from '../sql-session.ts';
 
-interface Options {
+interface Options extends FeOptions {
   /** The FEs whose machines are reached now. */
   readonly frontends: () => readonly Ask[];
   /** Returns the address of the leader's machine; null if no FE tells. */
   readonly leader: () => Promise<string | null>;
-  readonly way: (ask: Ask) => SqlWay;
-  readonly password: string | null;
-  /** Limit of each query in StarRocks, in seconds: it goes on with one that nobody waits for any more. */
-  readonly querySeconds: number;
   /** Connects again to machines whose connection has broken. @returns false if that would do harm now */
   readonly reconnect: () => Promise<boolean>;
-  readonly limitMs: number;
-  readonly pauseMs: number;
+  /** How long `query` waits for an FE that answers. */
+  readonly retry: Pick<Patience, 'limitMs' | 'pauseMs'>;
 }
 
-/**
- * Speaks to the cluster for hours: in one session as long as it lasts, then through any other FE. Waits while no FE leads.
- * So a statement may arrive twice.
- */
+/** Speaks to the cluster for hours: over one connection as long as it lasts, then through any other FE. */
 export class ClusterSql {
   readonly #options: Options;
-  #sql: Sql | null = null;
+  readonly #session = new SqlSession({
+    logIn: () => this.#logInToAny(),
+    disconnectsAfter: error => !(error instanceof SqlFailure) || isTransientFailure(error),
+  });
   /** Addresses of the FE of this session, and of the one that led when somebody asked last. */
   #at: string | null = null;
   #leader: string | null = null;
@@ -38,21 +33,13 @@ export class ClusterSql {
     this.#options = options;
   }
 
-  /** @throws DeployError if StarRocks refuses, or after `limitMs` without an answer */
-  async query(statement: string): Promise<SqlRow[]> {
-    const { limitMs, pauseMs, reconnect } = this.#options;
-    const end = performance.now() + limitMs;
-    for (;;) {
-      try {
-        this.#sql ??= await this.#logIn();
-        return await this.#sql.query(statement);
-      } catch (error) {
-        if (!(error instanceof DeployError) || !mayPass(error) || performance.now() >= end) throw error;
-        this.close();
-        if (!(error instanceof SqlFailure) && !(await reconnect())) throw error;
-      }
-      await sleep(pauseMs);
-    }
+  /**
+   * Waits while no FE leads or answers, so the statement may arrive twice.
+   * @throws DeployError if StarRocks refuses, or after the limit of `retry` without an answer
+   */
+  query(statement: string): Promise<SqlRow[]> {
+    const policy: Patience = { ...this.#options.retry, shouldRetry: error => this.#recoverFrom(error) };
+    return this.#session.retrying(policy, sql => sql.query(statement));
   }
 
   /** For a statement that every FE answers by itself. Another FE answers only if the leader cannot be reached. */
@@ -63,14 +50,8 @@ export class ClusterSql {
   }
 
   /** For a statement that must not arrive twice. @throws DeployError, also if only the answer got lost */
-  async once(statement: string): Promise<SqlRow[]> {
-    try {
-      this.#sql ??= await this.#logIn();
-      return await this.#sql.query(statement);
-    } catch (error) {
-      if (!(error instanceof SqlFailure) || passes(error.fault)) this.close();
-      throw error;
-    }
+  once(statement: string): Promise<SqlRow[]> {
+    return this.#session.once(sql => sql.query(statement));
   }
 
   /** Asks once, because the statement may be too slow for the limit of a query. @returns null if there is no answer */
@@ -78,32 +59,31 @@ export class ClusterSql {
     return orNull(this.once(statement));
   }
 
-  async #logIn(): Promise<Sql> {
-    const { frontends, way, password, querySeconds } = this.#options;
-    let last: unknown = new SqlFailure('no-leader', 'No FE can be reached.');
-    const leads = ({ address }: Ask): number => Number(address === this.#leader);
-    for (const ask of frontends().toSorted((a, b) => leads(b) - leads(a))) {
-      try {
-        const { sql } = await login({ ...way(ask), password });
-        await sql.query(`SET query_timeout = ${querySeconds}`);
-        // Otherwise an FE may answer COUNT(*) from stored numbers, which are wrong for minutes after a restore.
-        await sql.query('SET enable_rewrite_simple_agg_to_meta_scan = false');
-        this.#at = ask.address;
-        return sql;
-      } catch (error) {
-        if (aboutPassword(error)) throw error;
-        last = error;
-      }
-    }
-    throw last;
+  /** Closes the connection. The next statement logs in again. */
+  close(): void {
+    this.#session.disconnect();
   }
 
-  close(): void {
-    this.#sql?.close();
-    this.#sql = null;
+  /** Connects to the machines again if the failure was one of SSH. @returns whether another attempt may succeed */
+  async #recoverFrom(error: unknown): Promise<boolean> {
+    if (error instanceof SqlFailure) return isTransientFailure(error);
+    return error instanceof DeployError && !aboutPassword(error) && this.#options.reconnect();
+  }
+
+  #logInToAny(): Promise<Sql> {
+    const leads = ({ address }: Ask): number => Number(address === this.#leader);
+    const leaderFirst = this.#options.frontends().toSorted((a, b) => leads(b) - leads(a));
+    return connectToAny(leaderFirst, fe => this.#logIn(fe), { isFinal: aboutPassword });
+  }
+
+  /** The settings are part of the login, so that an FE which hangs on them is passed over. */
+  async #logIn(fe: Ask): Promise<Sql> {
+    const { sql } = await login(sqlAccessTo(fe, this.#options));
+    // Without a limit of its own, StarRocks goes on with a query that nobody waits for any more.
+    await sql.query(`SET query_timeout = ${this.#options.timeoutMs / 1000}`);
+    // Otherwise an FE may answer COUNT(*) from stored numbers, which are wrong for minutes after a restore.
+    await sql.query('SET enable_rewrite_simple_agg_to_meta_scan = false');
+    this.#at = fe.address;
+    return sql;
   }
 }
-
-/** An error that is not of StarRocks is of the way there. */
-const mayPass = (error: DeployError): boolean =>
-  error instanceof SqlFailure ? passes(error.fault) : !aboutPassword(error);

@@ -1,8 +1,7 @@
 import { DeployError } from '../../error.ts';
 import { propertyList, sqlName } from '../quoting.ts';
 import { DATABASES, tablesStatement } from '../replicas.ts';
-import { SqlFailure } from '../sql-failure.ts';
-import { clause } from '../sql-reader.ts';
+import { clause, SqlFailure } from '../sql-failure.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 import { type Compared, compareRows } from './compare-rows.ts';
 import type { Copying } from './copy-database.ts';

@@ -1,5 +1,4 @@
-import { SqlFailure } from '../../sql-failure.ts';
-import { clause } from '../../sql-reader.ts';
+import { clause, SqlFailure } from '../../sql-failure.ts';
 import { passes } from '../../texts.ts';
 import type { ClusterSql } from '../cluster-sql.ts';
 
