@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError, type Problem } from '../error.ts';
 import type { Env } from '../github/client.ts';
 import { auditRecord } from '../report/audit-record.ts';
@@ -6,9 +5,9 @@ import type { HostReport, RunReport } from '../report/run-report.ts';
 import { readDesired } from '../repository/desired.ts';
 import { secretValue } from '../repository/secret-value.ts';
 import { redactData } from '../safe-text/redact.ts';
-import type { Ask } from '../starrocks/cluster-state.ts';
-import type { Patience } from '../starrocks/patience.ts';
-import { lackOf, openWithAny, type PasswordChange, replacePassword } from '../starrocks/replace-password.ts';
+import { type Ask, type FeOptions, observeCluster, sqlAccessTo } from '../starrocks/cluster-state.ts';
+import { AGAIN, type Patience, patiently } from '../starrocks/patience.ts';
+import { findPassword, type PasswordChange, passwordWeakness, replacePassword } from '../starrocks/replace-password.ts';
 import { ROOT } from '../world/place.ts';
 import type { ClusterRows } from '../world/world.ts';
 import { checkNoChoice } from './chosen-hosts.ts';
@@ -17,7 +16,6 @@ import { firstWorld, type Machines, machinesAt } from './fleet.ts';
 import { carriedOut, leave } from './frame.ts';
 import { writeRecord } from './keep-record.ts';
 import { lockHosts } from './lock.ts';
-import { Logins } from './logins.ts';
 import { runReport } from './make-report.ts';
 import { type NewPassword, newVariableOf, readNewPassword, unusable } from './new-password.ts';
 import { OwnSteps } from './own-steps.ts';
@@ -69,6 +67,8 @@ interface Run {
   readonly options: RunOptions;
   readonly change: Change;
   readonly machines: Machines;
+  /** How to log in to an FE, with the old password. */
+  readonly login: FeOptions;
   readonly progress: Progress;
   /** How long an FE that lags may take to learn the new password. */
   readonly replay: Patience;
@@ -85,7 +85,14 @@ export async function runChange(options: RunOptions, change: Change, replay = RE
   const frontends = desired.cluster.hosts.filter(({ fe }) => fe !== null);
   const machines = machinesAt(frontends, { ...options, password: change.old });
   const progress: Progress = { steps: new OwnSteps(), hosts: [], problems: [], notes: [] };
-  const run: Run = { options, change, machines, progress, replay };
+  const { timeouts, fe_ports } = desired.cluster;
+  const login = {
+    user: change.user,
+    password: change.old,
+    query_port: fe_ports.query_port,
+    timeoutMs: timeouts.query * 1000,
+  };
+  const run: Run = { options, change, machines, login, progress, replay };
   try {
     await carriedOut(signal, carryOut(run), cutShort, problem => progress.problems.push(problem));
     const report = redactData(reportOf(run, started), secrets);
@@ -99,16 +106,14 @@ export async function runChange(options: RunOptions, change: Change, replay = RE
 }
 
 async function carryOut(run: Run): Promise<void> {
-  const { options, change, machines, progress } = run;
-  const { timeouts, fe_ports } = options.desired.cluster;
+  const { options, change, machines, login, progress } = run;
   const doing = (text: string | null) => options.onProgress({ host: null, service: null, doing: text });
   doing('observing');
   const hosts = await machines.observeMachines();
-  const where = { user: change.user, port: fe_ports.query_port, timeoutMs: timeouts.query * 1000 };
-  const logins = new Logins(machines.live.frontends(), where);
-  const leader = await findLeader(logins, run);
+  const fes = machines.live.frontends();
+  const leader = await findLeader(fes, run);
   if (leader.password !== change.wanted) {
-    await checkRule(logins, leader, change);
+    await checkRule(leader, run);
     const step = planned(leader, change);
     progress.steps.plan([step]);
     if (options.dryRun) return;
@@ -116,10 +121,10 @@ async function carryOut(run: Run): Promise<void> {
     await lockHosts(options, machines, firstWorld(hosts, leader.rows), []);
     if (options.signal.aborted) throw new DeployError(cutShort);
     doing(step.title);
-    await progress.steps.next(() => replacePassword(logins.way(leader.ask), change).then(() => null));
+    await progress.steps.next(() => replacePassword(sqlAccessTo(leader.ask, login), change).then(() => null));
   }
   doing('logging in at every FE');
-  progress.hosts = await loginEverywhere(logins, run, leader.rows);
+  progress.hosts = await loginEverywhere(fes, run, leader.rows);
   for (const { address, outcome, why } of progress.hosts) {
     if (outcome === 'failed') progress.problems.push(lagging(address, run));
     if (outcome === 'not-reached' || outcome === 'maintenance') progress.notes.push(notAsked(address, why));
@@ -135,15 +140,15 @@ interface Leader {
 }
 
 /** @throws DeployError E_PASSWORD_WRONG, E_NO_LEADER, or the reason why no machine was reached */
-async function findLeader(logins: Logins, { machines, change }: Run): Promise<Leader> {
+async function findLeader(fes: readonly Ask[], { machines, change, login }: Run): Promise<Leader> {
   const seen = await Promise.all(
-    logins.asks.map(async ask => ({ ask, has: await logins.password(ask, [change.old, change.wanted]) })),
+    fes.map(async ask => ({ ask, has: await findPassword(ask, login, [change.old, change.wanted]) })),
   );
   const strange = seen.filter(({ has }) => has === 'another').map(({ ask }) => ask.address);
   const reasons: string[] = [];
   for (const { ask, has } of seen) {
     if (has === 'another') continue;
-    const rows = has.known ? await logins.rows(ask, has.value) : has;
+    const rows = has.known ? await observeCluster([ask], { ...login, password: has.value }) : has;
     if (rows.known && has.known) {
       const { leader } = rows.value;
       if (leader !== null && strange.includes(leader)) throw wrong(change);
@@ -161,11 +166,8 @@ async function findLeader(logins: Logins, { machines, change }: Run): Promise<Le
 }
 
 /** @throws DeployError E_NEW_PASSWORD */
-async function checkRule(logins: Logins, { ask, password }: Leader, change: Change): Promise<void> {
-  const lack = await logins.at(ask, async way => {
-    const opened = await openWithAny(way, [password]);
-    return opened === null ? null : lackOf(change.wanted, opened.sql);
-  });
+async function checkRule({ ask, password }: Leader, { change, login }: Run): Promise<void> {
+  const lack = await passwordWeakness(ask, { ...login, password }, change.wanted);
   if (lack === null) return;
   throw unusable(
     `the one in ${change.newVariable} ${lack}`,
@@ -179,14 +181,13 @@ const planned = ({ password }: Leader, { user, newVariable }: Change) => ({
 });
 
 /** Logs in anew at every registered FE. @returns a line for each */
-async function loginEverywhere(logins: Logins, run: Run, { frontends }: ClusterRows): Promise<HostReport[]> {
+async function loginEverywhere(fes: readonly Ask[], run: Run, { frontends }: ClusterRows): Promise<HostReport[]> {
   const registered = frontends.map(({ host }) => host);
   const declared = run.options.desired.cluster.hosts.map(({ address }) => address);
-  const end = performance.now() + run.replay.limitMs;
   return Promise.all(
     [...new Set([...declared.filter(address => registered.includes(address)), ...registered])].map(async address => {
-      const ask = logins.asks.find(one => one.address === address);
-      const login = ask === undefined ? notReached(address, run) : await loginAt(ask, { logins, run, end });
+      const ask = fes.find(one => one.address === address);
+      const login = ask === undefined ? notReached(address, run) : await loginAt(ask, run);
       return { address, services: ['starrocks-fe'], ...login };
     }),
   );
@@ -194,23 +195,17 @@ async function loginEverywhere(logins: Logins, run: Run, { frontends }: ClusterR
 
 type LoginResult = Pick<HostReport, 'outcome' | 'why'>;
 
-async function loginAt(
-  ask: Ask,
-  { logins, run, end }: { logins: Logins; run: Run; end: number },
-): Promise<LoginResult> {
-  const { change, progress, replay } = run;
-  for (;;) {
-    const has = await logins.password(ask, [change.wanted, change.old]);
+function loginAt(ask: Ask, { change, login, progress, replay }: Run): Promise<LoginResult> {
+  return patiently<LoginResult>(replay, async isLate => {
+    const has = await findPassword(ask, login, [change.wanted, change.old]);
     if (has !== 'another' && !has.known) return { outcome: 'not-reached', why: has.reason };
     if (has !== 'another' && has.value === change.wanted)
       return {
         outcome: progress.steps.hasBegun ? 'applied' : 'unchanged',
         why: `${change.user} logs in with the new password`,
       };
-    if (performance.now() >= end)
-      return { outcome: 'failed', why: `${change.user} does not log in with the new password` };
-    await sleep(replay.pauseMs);
-  }
+    return isLate() ? { outcome: 'failed', why: `${change.user} does not log in with the new password` } : AGAIN;
+  });
 }
 
 function notReached(address: string, { options, machines }: Run): LoginResult {

@@ -1,10 +1,13 @@
 import { DeployError } from '../error.ts';
+import { type Known, known, unknown } from '../world/world.ts';
 import type { Sql } from './client.ts';
+import { type Ask, bounded, type FeOptions } from './cluster-state.ts';
 import { aboutPassword, login, type SqlAccess, setPassword } from './login.ts';
 import { AGAIN, ELECTION, type Patience, patiently } from './patience.ts';
+import { errorClause } from './sql-failure.ts';
 
 /** How a run reaches one FE, whatever its user's password is. */
-export type SqlWay = Omit<SqlAccess, 'password'>;
+type SqlWay = Omit<SqlAccess, 'password'>;
 
 export interface PasswordChange {
   /** The password that the run was given; null for none. */
@@ -12,7 +15,7 @@ export interface PasswordChange {
   readonly wanted: string;
 }
 
-export interface Opened {
+interface Opened {
   readonly sql: Sql;
   /** The password that the user has on this FE; null for none. */
   readonly password: string | null;
@@ -26,7 +29,7 @@ const PATIENCE: Patience = { ...ELECTION, pauseMs: 200 };
  * @returns null if the FE takes none of them
  * @throws SqlFailure that is not about the password
  */
-export async function openWithAny(way: SqlWay, passwords: readonly (string | null)[]): Promise<Opened | null> {
+async function openWithAny(way: SqlWay, passwords: readonly (string | null)[]): Promise<Opened | null> {
   for (const password of new Set(passwords)) {
     try {
       const { sql, root_open, user_missing } = await login({ ...way, password });
@@ -38,6 +41,20 @@ export async function openWithAny(way: SqlWay, passwords: readonly (string | nul
   }
   return null;
 }
+
+/**
+ * Finds out which of these passwords the user has on one FE. Tries them in this order, then none.
+ * @returns the password, null for none; `another` if the FE takes none of them; unknown if it does not answer
+ */
+export const findPassword = (
+  fe: Ask,
+  { query_port, ...options }: FeOptions,
+  passwords: readonly (string | null)[],
+): Promise<Known<string | null> | 'another'> =>
+  bounded(fe, query_port, options, connect => openWithAny({ connect, ...options }, passwords)).then(
+    opened => (opened === null ? 'another' : known(opened.password)),
+    error => unknown(errorClause(error)),
+  );
 
 /**
  * Gives the user the wanted password, through one FE for all. Only a new login proves success, because an answer may get
@@ -68,9 +85,19 @@ export async function replacePassword(
 /**
  * Checks StarRocks' own rule for passwords, if the FE has it switched on (`enable_validate_password`). The FE itself can
  * apply it only to plain text, and it gets a hash.
- * @returns what the password lacks, or null
+ * @returns what `wanted` lacks, or null
  */
-export async function lackOf(password: string, sql: Sql): Promise<string | null> {
+export const passwordWeakness = (
+  fe: Ask,
+  { query_port, ...options }: FeOptions,
+  wanted: string,
+): Promise<string | null> =>
+  bounded(fe, query_port, options, async connect => {
+    const opened = await openWithAny({ connect, ...options }, [options.password]);
+    return opened === null ? null : lackOf(wanted, opened.sql);
+  });
+
+async function lackOf(password: string, sql: Sql): Promise<string | null> {
   const rows = await sql.query("ADMIN SHOW FRONTEND CONFIG LIKE 'enable_validate_password'");
   if (rows[0]?.['Value'] !== 'true') return null;
   if (password.length < 8) return 'has fewer than 8 characters';
