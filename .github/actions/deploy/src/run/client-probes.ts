@@ -1,13 +1,14 @@
-import type { Sql } from '../starrocks/client.ts';
 import type { Ask } from '../starrocks/cluster-state.ts';
 import type { Gate } from '../starrocks/live-cluster.ts';
-import { aboutPassword, login, type SqlAccess } from '../starrocks/login.ts';
+import { aboutPassword, login } from '../starrocks/login.ts';
 import {
   ANSWERED_BY_ANY,
   ANSWERED_BY_BACKEND,
   ANSWERED_BY_LEADER,
   FORWARD_TO_LEADER,
 } from '../starrocks/probe-statements.ts';
+import { errorClause } from '../starrocks/sql-failure.ts';
+import { SqlSession } from '../starrocks/sql-session.ts';
 import { type Interruption, InterruptionMeter, type Kind, type StatementKind } from '../verify/interruption.ts';
 import { type Operation, stoppedBy } from '../world/operation.ts';
 import { isTool } from '../world/place.ts';
@@ -146,11 +147,7 @@ export class ClientProbes {
 }
 
 /** Returns the first line of an error as a clause. */
-export const reasonOf = (error: unknown): string =>
-  (error instanceof Error ? error.message : String(error))
-    .trim()
-    .replace(/\s*[\r\n].*/s, '')
-    .replace(/\.$/, '');
+export const reasonOf = (error: unknown): string => errorClause(error).replace(/\.?\s*[\r\n].*/s, '');
 
 /** Connects, asks and leaves, as a client does that knows all these ways. */
 async function isServed({ proxies, user, password }: ProbesOptions): Promise<boolean> {
@@ -170,34 +167,34 @@ async function isServed({ proxies, user, password }: ProbesOptions): Promise<boo
   return false;
 }
 
-/** Repeats one question to one FE in the same session, and opens a new session after a failure. */
+/** Repeats one question to one FE over the same connection, and logs in again after a failure. */
 class ProbeClient {
   readonly kind: Kind;
   readonly fe: string;
-  readonly #access: SqlAccess;
-  #sql: Sql | null = null;
-  #isOver = false;
+  readonly #session: SqlSession;
   isBusy = false;
 
   constructor(kind: Kind, { address, forward }: Ask, { query_port, user, password }: ProbesOptions) {
     this.kind = kind;
     this.fe = address;
-    this.#access = { connect: () => forward(address, query_port), user, password, timeoutMs: ANSWER_MS };
+    const access = { connect: () => forward(address, query_port), user, password, timeoutMs: ANSWER_MS };
+    this.#session = new SqlSession({
+      logIn: async () => (await login(access)).sql,
+      settings: kind === 'write' ? [FORWARD_TO_LEADER] : [],
+      disconnectsAfter: () => true,
+    });
   }
 
   get isConnected(): boolean {
-    return this.#sql !== null;
+    return this.#session.connection !== null;
   }
 
   async ask(): Promise<boolean> {
     this.isBusy = true;
     try {
-      const sql = this.#sql ?? (await this.#logIn());
-      await sql.query(this.kind === 'read' ? ANSWERED_BY_ANY : ANSWERED_BY_LEADER);
+      await this.#session.once(sql => sql.query(this.kind === 'read' ? ANSWERED_BY_ANY : ANSWERED_BY_LEADER));
       return true;
     } catch (error) {
-      this.#sql?.close();
-      this.#sql = null;
       // An FE that refuses a password is up.
       return aboutPassword(error);
     } finally {
@@ -205,16 +202,7 @@ class ProbeClient {
     }
   }
 
-  async #logIn(): Promise<Sql> {
-    const { sql } = await login(this.#access);
-    this.#sql = sql;
-    if (this.#isOver) sql.close();
-    if (this.kind === 'write') await sql.query(FORWARD_TO_LEADER);
-    return sql;
-  }
-
   close(): void {
-    this.#isOver = true;
-    this.#sql?.close();
+    this.#session.close();
   }
 }

@@ -2,6 +2,8 @@ import type { Duplex } from 'node:stream';
 import type { Sql } from '../starrocks/client.ts';
 import type { Ask } from '../starrocks/cluster-state.ts';
 import { type Account, login } from '../starrocks/login.ts';
+import { connectToAny } from '../starrocks/patience.ts';
+import { SqlSession } from '../starrocks/sql-session.ts';
 
 export interface ClientAccess extends Account {
   readonly frontends: readonly Ask[];
@@ -32,19 +34,18 @@ export class FrontendChoice {
   }
 
   /** Connects to the first FE that accepts it. @throws the error of the last one */
-  async open<T>(connect: (fe: Ask) => Promise<T>): Promise<T> {
-    let failure: unknown = new Error('No FE runs');
-    for (let left = this.#frontends.length; left > 0; left -= 1, this.leave()) {
-      const fe = this.#frontends[this.#turn];
-      try {
-        if (fe !== undefined && !this.#isAway(fe.address)) return await connect(fe);
-      } catch (error) {
-        failure = error;
-      }
-    }
-    throw failure;
+  open<T>(connect: (fe: Ask) => Promise<T>): Promise<T> {
+    return connectToAny(this.#inTurn(), connect, { noCandidate: new Error('No FE runs') });
   }
 
+  *#inTurn(): Generator<Ask> {
+    for (let left = this.#frontends.length; left > 0; left -= 1, this.leave()) {
+      const fe = this.#frontends[this.#turn];
+      if (fe !== undefined && !this.#isAway(fe.address)) yield fe;
+    }
+  }
+
+  /** Makes the next `open` begin with the next FE. */
   leave(): void {
     this.#turn = (this.#turn + 1) % this.#frontends.length;
   }
@@ -54,8 +55,12 @@ export class FrontendChoice {
 export class ClientSession {
   readonly #access: ClientAccess;
   readonly #choice: FrontendChoice;
+  readonly #session = new SqlSession({
+    logIn: () => this.#choice.open(fe => this.#logIn(fe)),
+    disconnectsAfter: () => true,
+  });
+  /** Kept so that `close` can also end a login that hangs. */
   #stream: Duplex | null = null;
-  #sql: Sql | null = null;
   #isOver = false;
 
   constructor(access: ClientAccess, isAway: IsAway) {
@@ -64,20 +69,15 @@ export class ClientSession {
   }
 
   /** Never repeats `work`. After a failure, the next call goes to another FE. */
-  async ask<T>(work: (sql: Sql) => Promise<T>): Promise<T> {
-    if (this.#sql !== null && this.#stream?.readable !== true) this.#leave();
-    this.#sql ??= await this.#choice.open(fe => this.#logIn(fe));
-    try {
-      return await work(this.#sql);
-    } catch (error) {
-      this.#leave();
-      throw error;
-    }
+  ask<T>(work: (sql: Sql) => Promise<T>): Promise<T> {
+    if (this.#stream?.readable !== true) this.#session.disconnect();
+    return this.#session.once(work);
   }
 
   close(): void {
     this.#isOver = true;
-    this.#leave();
+    this.#session.close();
+    this.#stream?.destroy();
   }
 
   async #logIn({ address, forward }: Ask): Promise<Sql> {
@@ -88,19 +88,15 @@ export class ClientSession {
       this.#refuseIfOver();
       return this.#stream;
     };
-    return (await login({ connect, user, password, timeoutMs: STATEMENT_LIMIT_MS })).sql;
+    const { sql } = await login({ connect, user, password, timeoutMs: STATEMENT_LIMIT_MS });
+    // Only the end of this connection leads to another login, which must begin with another FE.
+    this.#choice.leave();
+    return sql;
   }
 
   #refuseIfOver(): void {
     if (!this.#isOver) return;
     this.#stream?.destroy();
     throw new Error('The run is over');
-  }
-
-  #leave(): void {
-    this.#sql?.close();
-    this.#stream?.destroy();
-    this.#sql = null;
-    this.#choice.leave();
   }
 }

@@ -6,8 +6,9 @@ import type { Answer } from './answer.ts';
 import { connectSql, type PersonalSql } from './client.ts';
 import { type Ask, observeCluster } from './cluster-state.ts';
 import type { Account } from './login.ts';
-import { SqlFailure } from './sql-failure.ts';
-import { passes } from './texts.ts';
+import { AGAIN, connectToAny, patiently } from './patience.ts';
+import { errorClause, isTransientFailure, SqlFailure } from './sql-failure.ts';
+import { SqlSession } from './sql-session.ts';
 
 /** How a person reaches the FEs. */
 export interface FeWays {
@@ -45,8 +46,13 @@ const OF_SESSION = /^\s*(use\b|set\s+(?!global\b|persist\b|password\b|property\b
 /** A person's session on the leader, which follows it after an election. */
 export class LeaderSession {
   readonly #options: SessionOptions;
+  readonly #session = new SqlSession({
+    logIn: () => this.#logInToLeader(),
+    // A mistyped statement must not cost the session. A connection that has ended is replaced before the next statement.
+    disconnectsAfter: () => false,
+  });
   readonly #settings: string[] = [];
-  #open: Open | null = null;
+  #fe: Ask | null = null;
 
   constructor(options: SessionOptions) {
     this.#options = options;
@@ -54,7 +60,7 @@ export class LeaderSession {
 
   /** Address of the FE; null before the first login. */
   get address(): string | null {
-    return this.#open?.ask.address ?? null;
+    return this.#fe?.address ?? null;
   }
 
   get user(): string {
@@ -62,58 +68,64 @@ export class LeaderSession {
   }
 
   /** Logs in unless that is done. @throws DeployError */
-  async connect(): Promise<PersonalSql> {
-    if (this.#open !== null && !this.#open.sql.isClosed()) return this.#open.sql;
-    const before = this.#open;
-    this.#open = await this.#found();
-    const { sql, ask } = this.#open;
-    for (const setting of this.#settings) await sql.query(setting).catch(() => undefined);
-    if (before !== null) this.#options.say(`Connected again, to ${ask.address}.`);
-    return sql;
+  connect(): Promise<PersonalSql> {
+    if (this.#session.connection?.isClosed() === true) this.#session.disconnect();
+    return this.#session.connect();
   }
 
   /** @throws StatementError in StarRocks' words, or DeployError */
   async run(statement: string): Promise<Answer> {
-    const sql = await this.connect();
-    const answer = await sql.answer(statement);
+    await this.connect();
+    const answer = await this.#session.once(sql => sql.answer(statement));
     if (OF_SESSION.test(statement)) this.#settings.push(statement);
     return answer;
   }
 
   /** Ends the running statement, and with it the session if StarRocks does not do it. */
   async cancel(isOver: Promise<unknown>): Promise<void> {
-    const open = this.#open;
-    if (open === null) return;
-    const killed = this.#logIn(open.ask)
-      .then(other => other.query(`KILL QUERY ${open.sql.id}`).finally(() => other.close()))
+    const sql = this.#session.connection;
+    if (sql === null || this.#fe === null) return;
+    const killed = this.#logIn(this.#fe)
+      .then(other => other.query(`KILL QUERY ${sql.id}`).finally(() => other.close()))
       .then(() => isOver)
       .then(() => true);
     const done = await Promise.race([killed.catch(() => false), sleep(CANCEL_MS, false, { ref: false })]);
-    if (!done) open.sql.close();
+    if (!done) sql.close();
   }
 
   close(): void {
-    this.#open?.sql.close();
+    this.#session.close();
   }
 
-  async #found(): Promise<Open> {
+  async #logInToLeader(): Promise<PersonalSql> {
+    const { sql, ask } = await this.#waitForLeader();
+    const isFirst = this.#fe === null;
+    this.#fe = ask;
+    // A setting may fail now, such as USE of a database that is gone. That must not lock the person out.
+    for (const setting of this.#settings) await sql.query(setting).catch(() => undefined);
+    if (!isFirst) this.#options.say(`Connected again, to ${ask.address}.`);
+    return sql;
+  }
+
+  #waitForLeader(): Promise<Open> {
     const { ways, takesAny, patienceMs, say } = this.#options;
-    const end = performance.now() + patienceMs;
-    for (let isTold = false; ; isTold = true) {
+    let hasSaid = false;
+    return patiently<Open>({ limitMs: patienceMs, pauseMs: PAUSE_MS, shouldRetry: () => false }, async isLate => {
       const asks = await reachedFes(ways);
       const rows = await this.#rows(asks);
       if (rows === 'may not look') return this.#any(asks);
       const opened = rows.leader === null ? rows.why : await this.#leader(rows.leader, asks);
       if (typeof opened !== 'string') return opened;
-      if (performance.now() > end) {
+      if (isLate()) {
         if (!takesAny) throw new SqlFailure('no-leader', `No FE leads: ${opened}.`);
         const any = await this.#any(asks);
         say(`No FE leads. ${any.ask.address} answers, but only from its memory: try SHOW PROC '/frontends'.`);
         return any;
       }
-      if (!isTold) say(`No FE leads now. Waiting for at most ${patienceMs / 1000} s …`);
-      await sleep(PAUSE_MS);
-    }
+      if (!hasSaid) say(`No FE leads now. Waiting for at most ${patienceMs / 1000} s …`);
+      hasSaid = true;
+      return AGAIN;
+    });
   }
 
   /** @returns why it does not answer, if the others have not noticed yet. @throws DeployError about the password */
@@ -125,8 +137,8 @@ export class LeaderSession {
     try {
       return { ask, sql: await this.#logIn(ask) };
     } catch (error) {
-      if (!(error instanceof DeployError) || (error instanceof SqlFailure && !passes(error.fault))) throw error;
-      return error.message.replace(/\.$/, '');
+      if (!(error instanceof DeployError) || (error instanceof SqlFailure && !isTransientFailure(error))) throw error;
+      return errorClause(error);
     }
   }
 
@@ -144,16 +156,8 @@ export class LeaderSession {
     }
   }
 
-  async #any(asks: readonly Ask[]): Promise<Open> {
-    let failure: unknown;
-    for (const ask of asks) {
-      try {
-        return { ask, sql: await this.#logIn(ask) };
-      } catch (error) {
-        failure ??= error;
-      }
-    }
-    throw failure;
+  #any(asks: readonly Ask[]): Promise<Open> {
+    return connectToAny(asks, async ask => ({ ask, sql: await this.#logIn(ask) }));
   }
 
   async #logIn(ask: Ask): Promise<PersonalSql> {
