@@ -5,7 +5,7 @@ import type { BlacklistStatement, Statement } from '../world/sql-operations.ts';
 import { isAt, sameSwitches } from '../world/world.ts';
 import { isStored, sqlSideOf } from './by-sql.ts';
 import type { Sql } from './client.ts';
-import { type Login, login, type SqlAccess } from './login.ts';
+import { type Login, type SqlAccess, withLogin } from './login.ts';
 import { moveBackend, notMoved } from './move-backend.ts';
 import { AGAIN, ELECTION, type Patience, patiently } from './patience.ts';
 import { backendRows, computeNodeRows, frontendRows } from './rows.ts';
@@ -35,17 +35,16 @@ export async function applyStatement(
   let sent = false;
   let accepted = false;
   return patiently(patience, async isLate => {
-    const session = await login(access);
-    const { sql } = session;
-    try {
-      if (await isDone(session, access, statement, accepted)) return sent ? 'done' : 'already';
+    const wasDone = await withLogin(access, async session => {
+      if (await isDone(session, access, statement, accepted)) return true;
       sent = true;
-      await send(sql, access, statement);
+      await send(session.sql, access, statement);
       accepted = true;
-    } finally {
-      sql.close();
-    }
-    if (await isDoneForNewLogin(access, statement)) return 'done';
+      return false;
+    });
+    if (wasDone) return sent ? 'done' : 'already';
+    // Only a new login shows whether a user has the password.
+    if (await withLogin(access, session => isDone(session, access, statement, true))) return 'done';
     if (isLate()) throw statement.kind === 'moveBackend' ? notMoved(statement) : withoutEffect(statement);
     return AGAIN;
   });
@@ -64,16 +63,6 @@ export async function handLeadershipOver(
     await applyStatement(access, statement, patience);
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
-  }
-}
-
-/** Logs in again, because only a new login shows whether a user has the password. */
-async function isDoneForNewLogin(access: SqlAccess, statement: Lasting): Promise<boolean> {
-  const session = await login(access);
-  try {
-    return await isDone(session, access, statement, true);
-  } finally {
-    session.sql.close();
   }
 }
 

@@ -33,8 +33,9 @@ import { observeBeSettings } from './be-settings.ts';
 import { type BlacklistKind, changeBlacklist, observeBlacklist } from './blacklist.ts';
 import type { Sql } from './client.ts';
 import type { ThinTables } from './cluster-seen.ts';
-import { type Ask, askFe, type FeOptions, observeCluster, observeFe, probe } from './cluster-state.ts';
+import { type Ask, askFe, type FeOptions, observeCluster, observeFe, probe, sqlAccessTo } from './cluster-state.ts';
 import type { Account, SqlAccess } from './login.ts';
+import { connectToAny } from './patience.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { observeRunningJobs, type RunningJobs } from './running-jobs.ts';
 import { LoadWaits, readLoads, type Watcher } from './running-loads.ts';
@@ -101,18 +102,8 @@ export class LiveCluster {
     if (moving === null || ![...machinesOf(machines).values()].some(one => isOurs(moving.address, one)))
       return proxies.map(({ ask, port }) => ({ connect: () => ask.forward(ask.address, port) }));
     // A client with one address has one try. Only the machine through which it goes may be another one, after a reboot.
-    const connect: Gate['connect'] = async () => {
-      const failures: unknown[] = [];
-      for (const { ask } of proxies) {
-        try {
-          return await ask.forward(moving.address, moving.port);
-        } catch (error) {
-          if (closedPort(error)) throw error;
-          failures.push(error);
-        }
-      }
-      throw failures.at(-1);
-    };
+    const connect = () =>
+      connectToAny(proxies, ({ ask }) => ask.forward(moving.address, moving.port), { isFinal: closedPort });
     return proxies.length === 0 ? [] : [{ connect }];
   }
 
@@ -365,7 +356,7 @@ export class LiveCluster {
     const asks = this.frontends();
     const ask = asks.find(({ address }) => address === asked) ?? (isOfFe ? undefined : asks[0]);
     if (ask === undefined) throw noFrontend();
-    const sql = this.#accessTo(ask);
+    const sql = sqlAccessTo(ask, this.#options);
     const told = <S extends Statement>(one: S): S => (rows.known ? asRegistered(one, rows.value) : one);
     if (statement.kind === 'transferLeader') await handLeadershipOver(sql, told(statement));
     else if (statement.kind !== 'setSettings') await applyStatement(sql, told(statement));
@@ -374,16 +365,12 @@ export class LiveCluster {
       const { fe_ready, be_ready } = this.#desired.timeouts;
       await trySettings(told(statement), {
         access: isOfFe ? { ...sql, setAlone: values => setOnOneFe(ask, values, this.#options) } : sql,
-        otherFes: isOfFe ? asks.filter(one => one !== ask).map(one => this.#accessTo(one)) : [],
+        otherFes: isOfFe ? asks.filter(one => one !== ask).map(one => sqlAccessTo(one, this.#options)) : [],
         look: () => this.#healthOf(statement, rows),
         patience: { limitMs: (isOfFe ? fe_ready : be_ready) * 1000, pauseMs: TRIAL_POLL_MS },
         progress: watcher?.told,
       });
     }
-  }
-
-  #accessTo(ask: Ask): SqlAccess {
-    return { ...this.#options, connect: () => ask.forward(ask.address, this.#options.query_port) };
   }
 
   /** Asks the node of this statement whether it answers, and the leader for its row. */

@@ -57,6 +57,16 @@ export async function login(access: SqlAccess): Promise<Login> {
   return { sql: open, root_open: true, user_missing };
 }
 
+/** Runs `work` over a new connection, and closes that afterwards. @throws as `login` does, or the error of `work` */
+export async function withLogin<T>(access: SqlAccess, work: (session: Login) => Promise<T>): Promise<T> {
+  const session = await login(access);
+  try {
+    return await work(session);
+  } finally {
+    session.sql.close();
+  }
+}
+
 /** Returns null if the FE denies access. */
 async function attempt({ connect, timeoutMs }: SqlAccess, account: Account): Promise<Sql | null> {
   try {

@@ -3,7 +3,7 @@ import type { SetSettings } from '../world/by-sql/settings.ts';
 import { asWritten, isShownAs } from '../world/conf-values.ts';
 import { isAt } from '../world/world.ts';
 import type { Sql } from './client.ts';
-import { login, type SqlAccess } from './login.ts';
+import { type SqlAccess, withLogin } from './login.ts';
 import { ELECTION, patiently } from './patience.ts';
 import { backendRows, computeNodeRows, type SqlRow } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
@@ -36,9 +36,8 @@ export async function setLive(
   given: Given = { before: {}, bySql: false },
 ): Promise<void> {
   const names = Object.keys(statement.settings);
-  await patiently(patience, async () => {
-    const { sql } = await login(access);
-    try {
+  await patiently(patience, () =>
+    withLogin(access, async ({ sql }) => {
       const way = await wayTo(sql, statement);
       let now = await way.read(names);
       for (const name of missing(now, statement)) {
@@ -56,10 +55,8 @@ export async function setLive(
       now = await way.read(names);
       const [name] = missing(now, statement);
       if (name !== undefined) throw refused(statement, name, `it still has ${now.get(name) ?? 'no such setting'}`);
-    } finally {
-      sql.close();
-    }
-  });
+    }),
+  );
 }
 
 /** How settings of one node are read and set. */

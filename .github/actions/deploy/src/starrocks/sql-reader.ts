@@ -2,7 +2,7 @@ import type { Duplex } from 'node:stream';
 import { type Known, known, unknown } from '../world/world.ts';
 import { type Credentials, connectSql } from './client.ts';
 import type { SqlRow } from './rows.ts';
-import { clause, SqlFailure } from './sql-failure.ts';
+import { clause } from './sql-failure.ts';
 import { SqlSession } from './sql-session.ts';
 
 interface ReaderOptions extends Credentials {
@@ -20,12 +20,8 @@ export class SqlReader extends SqlSession {
   readonly #end: number;
 
   constructor({ connect, end, ...credentials }: ReaderOptions) {
-    super({
-      // The FE's identity is not verified, so the login never sends the password, only a proof that it knows it.
-      logIn: () => connectSql(connect, credentials),
-      disconnectsAfter: error =>
-        !(error instanceof SqlFailure) || error.fault === 'timeout' || error.fault === 'closed',
-    });
+    // The FE's identity is not verified, so the login never sends the password, only a proof that it knows it.
+    super({ logIn: () => connectSql(connect, credentials) });
     this.#end = end;
   }
 

@@ -7,8 +7,11 @@ interface SqlSessionOptions<Connection> {
   readonly logIn: () => Promise<Connection>;
   /** Statements that each new connection gets first. */
   readonly settings?: readonly string[];
-  /** Returns true if the connection is to be closed after this failure, so that the next call logs in again. */
-  readonly disconnectsAfter: (error: unknown) => boolean;
+  /**
+   * Returns true if the connection is to be closed after this failure, so that the next call logs in again. Default: after
+   * every failure that is not an answer of StarRocks.
+   */
+  readonly disconnectsAfter?: (error: unknown) => boolean;
 }
 
 /**
@@ -55,7 +58,8 @@ export class SqlSession<Connection extends Sql = Sql> {
     try {
       return await work(await this.connect());
     } catch (error) {
-      if (this.#options.disconnectsAfter(error)) this.disconnect();
+      const { disconnectsAfter = isUnanswered } = this.#options;
+      if (disconnectsAfter(error)) this.disconnect();
       throw error;
     }
   }
@@ -77,3 +81,6 @@ export class SqlSession<Connection extends Sql = Sql> {
     this.disconnect();
   }
 }
+
+const isUnanswered = (error: unknown): boolean =>
+  !(error instanceof SqlFailure) || error.fault === 'timeout' || error.fault === 'closed';

@@ -4,13 +4,13 @@ import { ROOT } from '../world/place.ts';
 import { type Known, known, unknown } from '../world/world.ts';
 import { connectSql, type Sql } from './client.ts';
 import type { ThinTables } from './cluster-seen.ts';
-import { type Ask, bounded, type FeOptions } from './cluster-state.ts';
+import { type Ask, type FeOptions, inFeSession } from './cluster-state.ts';
 import { allTables, askTables, ofEachTable } from './each-table.ts';
-import { login } from './login.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { type DataTable, OWN_DATABASE, partitionsByReplicas, partitionsStatement } from './replicas.ts';
 import { hasRole } from './rows.ts';
 import { clause, SqlFailure } from './sql-failure.ts';
+import { SqlSession } from './sql-session.ts';
 import type { SurveyAccess, SurveyLimits } from './survey-access.ts';
 import { byReplicas, SEES_EVERYTHING, thinTables, thinTablesStatement } from './survey-statements.ts';
 
@@ -27,13 +27,13 @@ export async function thinTablesByProc(
   limits: SurveyLimits,
   end: number,
 ): Promise<Known<ThinTables>> {
-  const sessions: Sql[] = [];
-  const open = async (): Promise<Sql> => {
-    const connect = () => dial(host, query_port, limits.statement);
-    const sql = await connectSql(connect, { user, password, queryTimeoutMs: limits.statement });
-    sessions.push(sql);
-    await sql.query(FORWARD_TO_LEADER);
-    return sql;
+  const connect = () => dial(host, query_port, limits.statement);
+  const logIn = () => connectSql(connect, { user, password, queryTimeoutMs: limits.statement });
+  const sessions: SqlSession[] = [];
+  const open = (): Promise<Sql> => {
+    const session = new SqlSession<Sql>({ logIn, settings: [FORWARD_TO_LEADER] });
+    sessions.push(session);
+    return session.connect();
   };
   const look = async (): Promise<Known<ThinTables>> => {
     const tables = (await allTables(await open())).filter(({ database }) => database !== OWN_DATABASE);
@@ -52,7 +52,7 @@ export async function thinTablesByProc(
     if (!(error instanceof Error)) throw error;
     return unknown(clause(error.message));
   } finally {
-    for (const sql of sessions) sql.close();
+    for (const session of sessions) session.close();
   }
 }
 
@@ -79,10 +79,9 @@ const oneByOne = (user: string): string =>
 const COUNTED = 1000;
 
 /** Finds the same tables with one question, for a user who sees every table. */
-export async function observeThinTables(ask: Ask, { query_port, ...options }: FeOptions): Promise<Known<ThinTables>> {
+export async function observeThinTables(ask: Ask, options: FeOptions): Promise<Known<ThinTables>> {
   try {
-    return await bounded(ask, query_port, options, async connect => {
-      const { sql } = await login({ connect, ...options });
+    return await inFeSession(ask, options, async sql => {
       if (options.user !== ROOT && !hasRole(await sql.query(SEES_EVERYTHING)))
         return unknown(`${options.user} may not list all tables`);
       return known(thinTables(await sql.query(thinTablesStatement(COUNTED)), COUNTED));
