@@ -42,7 +42,7 @@ function reasons({ problems, findings }: RunReport): Note[] {
     .map(finding => ({ ...deviationNote(finding, 'The cluster'), code: 'E_VERIFY' }));
 }
 
-/** The diagnosis of a node counts only if the note names its service: another node on the machine may have other trouble. */
+/** A node's diagnosis counts only if the note names its service: the machine's other nodes may fail differently. */
 function causeOf({ places: [place], step, message }: Note, diagnoses: readonly Diagnosis[]): Note | undefined {
   if (place === undefined) return undefined;
   const isNamed = (node: string): boolean =>

@@ -8,8 +8,9 @@ import { addressRange } from './address-range.ts';
 import { alsoOn, keyWithoutHost } from './same-problems.ts';
 
 /**
- * Something that a person has to know, and what to do about it. Problems, deviations, diagnoses and the like become notes
- * before they are shown; JSON has them in their own shapes. All texts are raw: each renderer escapes them for its medium.
+ * Something that a person has to know, and what to do about it. Problems, deviations, diagnoses and the like become
+ * notes before they are shown; JSON has them in their own shapes. All texts are raw, and each renderer escapes them for
+ * its medium.
  */
 export interface Note {
   readonly severity: Severity;
