@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { reasonOf } from '#deploy/run/client-probes.ts';
 import { RowWriter, removeLeftRows } from '#deploy/run/row-writer.ts';
 import type { WriteKind } from '#deploy/starrocks/row-statements.ts';
+import { errorHeadline } from '#deploy/starrocks/sql-failure.ts';
 import { type Answer, dial, type FakeFe, fakeFe } from '../starrocks/fake-fe.ts';
 import { type FakeHttp, fakeBeHttp, fakeFeHttp, type HttpAnswer } from '../starrocks/fake-loads.ts';
 
@@ -74,7 +74,7 @@ const access = {
 /** Lets the writer send so many INSERTs. The first one comes a second before the first load. */
 async function writes(inserts: number, backends = 3): Promise<RowWriter> {
   const measure = async (kind: string, send: () => Promise<unknown>) => {
-    const end = await send().then(() => null, reasonOf);
+    const end = await send().then(() => null, errorHeadline);
     ends[kind as WriteKind].push(end);
     return end;
   };

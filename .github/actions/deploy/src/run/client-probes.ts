@@ -7,7 +7,7 @@ import {
   ANSWERED_BY_LEADER,
   FORWARD_TO_LEADER,
 } from '../starrocks/probe-statements.ts';
-import { errorClause } from '../starrocks/sql-failure.ts';
+import { errorHeadline } from '../starrocks/sql-failure.ts';
 import { SqlSession } from '../starrocks/sql-session.ts';
 import { type Interruption, InterruptionMeter, type Kind, type StatementKind } from '../verify/interruption.ts';
 import { type Operation, stoppedBy } from '../world/operation.ts';
@@ -76,7 +76,7 @@ export class ClientProbes {
   /** Sends a statement of a client once, and counts it if the probes have begun. @returns why it failed; null if it did not */
   async measure(kind: StatementKind, send: () => Promise<unknown>): Promise<string | null> {
     const ends = this.#meter?.sends(kind, performance.now());
-    const error = await send().then(() => null, reasonOf);
+    const error = await send().then(() => null, errorHeadline);
     ends?.(error, performance.now());
     return error;
   }
@@ -145,9 +145,6 @@ export class ClientProbes {
     else meter.failed(client.kind, client.fe, { begin, end });
   }
 }
-
-/** Returns the first line of an error as a clause. */
-export const reasonOf = (error: unknown): string => errorClause(error).replace(/\.?\s*[\r\n].*/s, '');
 
 /** Connects, asks and leaves, as a client does that knows all these ways. */
 async function isServed({ proxies, user, password }: ProbesOptions): Promise<boolean> {

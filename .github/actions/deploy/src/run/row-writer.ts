@@ -10,9 +10,10 @@ import {
   WRITE_KINDS,
   type WriteKind,
 } from '../starrocks/row-statements.ts';
+import { errorHeadline } from '../starrocks/sql-failure.ts';
 import { streamLoad } from '../starrocks/stream-load.ts';
 import type { WrittenRows } from '../verify/interruption.ts';
-import { type ClientProbes, reasonOf } from './client-probes.ts';
+import type { ClientProbes } from './client-probes.ts';
 import {
   type ClientAccess,
   ClientSession,
@@ -133,7 +134,7 @@ export class RowWriter {
   /** @returns null if that failed */
   #ask<T>(work: (sql: Sql) => Promise<T>): Promise<T | null> {
     return this.#session.ask(work).catch(error => {
-      this.#failure = reasonOf(error);
+      this.#failure = errorHeadline(error);
       return null;
     });
   }

@@ -73,6 +73,9 @@ export function noRowsIfGone(error: unknown): never[] {
 export const errorClause = (error: unknown): string =>
   (error instanceof Error ? error.message : String(error)).trim().replace(/\.$/, '');
 
+/** Returns the first line of `errorClause`, for a report that has one line for each failure. */
+export const errorHeadline = (error: unknown): string => errorClause(error).replace(/\.?\s*[\r\n].*/s, '');
+
 /** Returns only StarRocks' own words of a message, on one line and without the one or two full stops at their end. */
 export const clause = (message: string): string =>
   message
