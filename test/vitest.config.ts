@@ -33,6 +33,8 @@ export default defineConfig({
     root: new URL('..', import.meta.url).pathname,
     globalSetup: 'test/program.ts',
     runner: 'test/story-runner.ts',
+    // A missing or obsolete snapshot fails, on every machine. `-u` writes them.
+    update: 'none',
     reporters: [new Reporter()],
     // Files share a process, and with it the modules that the first one has loaded.
     isolate: false,

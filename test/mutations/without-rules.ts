@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import type { Plugin } from 'vite';
 import { importGraph } from '../check/import-graph.ts';
 import { type Patch, patched } from './patch.ts';
@@ -8,6 +8,12 @@ const MARK = '?without=';
 
 /** The id of a module that sees the program without the rule of this patch. Its end says that it is TypeScript. */
 export const idWithout = ({ name }: Patch, file: string): string => `${join(process.cwd(), file)}${MARK}${name}.ts`;
+
+/** Returns the snapshot file of the test file behind an id of `idWithout`. */
+export function snapshotPathOf(id: string, extension: string): string {
+  const [path = ''] = id.split(MARK);
+  return join(dirname(path), '__snapshots__', `${basename(path)}${extension}`);
+}
 
 /**
  * Gives each module that a patch changes, and each that imports one, a second id. So a single process holds the program

@@ -163,10 +163,8 @@ describe('a job that hangs', () => {
   it('because the BEs cannot write ends the run at once, and is cancelled', async () => {
     starrocks.stuck = (_, state) => (state === 'UPLOADING' ? { error: 'Access Denied.' } : undefined);
     const report = await run();
-    expect([report.outcome, report.problems]).toMatchObject([
-      'failed',
-      [{ code: 'E_STORAGE', message: 'StarRocks cannot write to the bucket: Access Denied.' }],
-    ]);
+    expect(report.outcome).toBe('failed');
+    expect(report.problems).toMatchSnapshot([{ code: 'E_STORAGE' }]);
     expect(fe.statements.filter(sql => /^(BACKUP|CANCEL)/.test(sql))).toHaveLength(4);
     expect(await manifests()).toEqual([]);
   });

@@ -88,9 +88,7 @@ describe('old backups in the bucket', () => {
   it('stay while somebody else restores or backs up', async () => {
     for (const day of [1, 2, 3]) await write(backup(day));
     starrocks.restores.set('hr', [{ JobId: '1', Label: 'sales_1', State: 'DOWNLOADING', Status: '[OK]' }]);
-    expect((await run()).dangers).toEqual([
-      'Old backups stay until the next run. Another backup or a restore is running.',
-    ]);
+    expect((await run()).dangers).toMatchSnapshot();
     expect(await left()).toMatchObject({ backups: [3, 2, 1], data: ['sales_1', 'sales_2', 'sales_3'] });
   });
 

@@ -125,12 +125,8 @@ describe('the gate of a deploy', () => {
       {},
       { '10.0.0.1:8040': 'timeout', '10.0.0.2:8030': 'unreachable', '10.0.0.2:8041': 'refused' },
     );
-    expect(dangers({ cluster: watched, files: new Map() }, world, answers({ '10.0.0.3': blind }))).toEqual({
+    expect(dangers({ cluster: watched, files: new Map() }, world, answers({ '10.0.0.3': blind }))).toMatchSnapshot({
       problems: [],
-      warnings: [
-        '10.0.0.3 cannot reach 10.0.0.2:8030 (http_port), 10.0.0.1:8040 (be_http_port). Prometheus there will report ' +
-          'these nodes as down. Open these ports between the machines, in their firewalls and in those of the network.',
-      ],
     });
   });
 
@@ -142,10 +138,9 @@ describe('the gate of a deploy', () => {
         .get('10.0.0.2')
         ?.map(one => 'port' in one && one.port),
     ).toEqual([9030, 8030]);
-    expect(dangers({ cluster: behind, files: new Map() }, world, answers({ '10.0.0.2': blind })).warnings).toEqual([
-      '10.0.0.2 cannot reach 10.0.0.1:9030 (query_port). HAProxy there sends no client to them. Open these ports between ' +
-        'the machines, in their firewalls and in those of the network.',
-    ]);
+    expect(
+      dangers({ cluster: behind, files: new Map() }, world, answers({ '10.0.0.2': blind })).warnings,
+    ).toMatchSnapshot();
   });
 
   describe('the address of clients', () => {

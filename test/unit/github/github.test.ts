@@ -177,11 +177,7 @@ describe('a rate limit', () => {
 
   it('is given up on after some minutes in all, and is no missing permission', async () => {
     for (let at = 0; at < 9; at += 1) server.instead.push(limit({ 'retry-after': '100' }));
-    expect(await problemOf(github.get('pulls/7'))).toMatchObject({
-      code: 'E_GITHUB',
-      message: 'GitHub answered GET pulls/7 with 403: API rate limit exceeded.',
-      hint: 'This is a rate limit, not a missing permission. Run it again in 2 min.',
-    });
+    expect(await problemOf(github.get('pulls/7'))).toMatchSnapshot({ code: 'E_GITHUB' });
     expect(waited).toEqual([100, 100, 100]);
   });
 

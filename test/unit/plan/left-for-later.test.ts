@@ -36,12 +36,7 @@ describe('where each restart of a BE is an outage, because tablets have two repl
       later('E_OUTAGE', 1, 2),
     ]);
     const { end, waiting } = unfold(desired, world, everything);
-    expect(waiting[0]).toEqual({
-      ...{ code: 'E_OUTAGE', host: '10.0.0.1', step: 'plan' },
-      message:
-        'Restarting starrocks-be on 10.0.0.1 causes an outage of the data on 10.0.0.1/starrocks-be: too few replicas of each tablet (2).',
-      hint: 'Write `allow_outage: true` into cluster.yaml if that is acceptable now, or add machines first.',
-    });
+    expect(waiting[0]).toMatchSnapshot({ code: 'E_OUTAGE', host: '10.0.0.1', step: 'plan' });
     // Docker may start the old container again, which must find its own files.
     expect(machineOf(end, '10.0.0.1').files).toMatchObject({ 'app.env': 'app-y', 'starrocks-be.env': 'be-0-' });
     expect(machineOf(end, '10.0.0.3').files).toMatchObject({ 'app.env': 'app-y', 'starrocks-be.env': 'be-0-x' });

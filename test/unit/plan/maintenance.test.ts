@@ -37,12 +37,7 @@ describe('a machine in maintenance', () => {
     const { waiting, waves } = makePlan(desired, world, everything);
     // Nothing is uploaded for a restart that has to wait.
     expect(waves).toEqual([]);
-    expect(waiting.map(problem => [problem.code, problem.message])).toEqual([
-      [
-        'E_GATE',
-        'starrocks-fe on 10.0.0.1 cannot be restarted now: without 10.0.0.1, 1 of 3 followers remain, but a majority needs 2 (not healthy: 10.0.0.3).',
-      ],
-    ]);
+    expect(waiting).toMatchSnapshot([{ code: 'E_GATE', host: '10.0.0.1' }]);
   });
 
   it('counts in the quorum: of five followers the other four may be restarted one by one', () => {
@@ -102,11 +97,6 @@ describe('a machine in maintenance', () => {
     const desired = cluster(away(three));
     const { problems, waves } = makePlan(desired, unseen(emptyWorld(desired), '10.0.0.3'), everything);
     expect(waves.flatMap(wave => wave.steps.map(step => step.action))).toEqual(['prepare', 'prepare']);
-    expect(problems.map(problem => [problem.code, problem.message])).toEqual([
-      [
-        'E_FOUNDING_REFUSED',
-        "No leader answers, and a new cluster cannot be founded: 10.0.0.3 does not answer (it is in maintenance), so it may carry the cluster's metadata.",
-      ],
-    ]);
+    expect(problems).toMatchSnapshot([{ code: 'E_FOUNDING_REFUSED' }]);
   });
 });

@@ -67,12 +67,7 @@ describe('first bootstrap', () => {
     const world = emptyWorld(desired);
     const hosts = { ...world.hosts, '10.0.0.3': unknown('connection refused') };
     const plan = makePlan(desired, { ...world, hosts }, { ...everything, hosts: new Set(['10.0.0.1', '10.0.0.2']) });
-    expect(plan.problems.map(problem => [problem.code, problem.message])).toEqual([
-      [
-        'E_FOUNDING_REFUSED',
-        "No leader answers, and a new cluster cannot be founded: 10.0.0.3 does not answer (connection refused), so it may carry the cluster's metadata.",
-      ],
-    ]);
+    expect(plan.problems).toMatchSnapshot([{ code: 'E_FOUNDING_REFUSED' }]);
   });
 
   const traces: [string, Parameters<typeof withMachine>[2]][] = [
@@ -660,13 +655,7 @@ describe('refusals, before anything is touched', () => {
       base,
     );
     const { problems } = makePlan({ ...desired, hosts }, world, everything);
-    expect(problems.map(({ code, message, hint }) => [code, message, hint])).toEqual([
-      [
-        'E_NOT_ROOT',
-        expect.stringMatching(/^deployer is not root on 10\.0\.0\.1, 10\.0\.0\.2\. /),
-        'To be root there, write `ssh: { user: deployer, sudo: true }` into cluster.yaml, or log in as root.',
-      ],
-    ]);
+    expect(problems).toMatchSnapshot([{ code: 'E_NOT_ROOT' }]);
   });
 
   it('nobody who is not root and needs nothing of root', () => {

@@ -49,14 +49,10 @@ describe('a plan', () => {
     const [upload, first, second] = makePlan(large('x'), met, everything).waves;
     if (upload === undefined || first === undefined || second === undefined) throw new Error('too short');
     const together = { ...first, steps: [...first.steps, ...second.steps] };
-    expect(prove(large('x'), met, everything, { waves: [upload, together] }).problem).toEqual({
+    expect(prove(large('x'), met, everything, { waves: [upload, together] }).problem).toMatchSnapshot({
       code: 'E_PLAN_UNSAFE',
       host: null,
       step: 'prove',
-      message:
-        'The plan was not run, because it is unsafe: replicas are lost: 2 BEs would be away, and replication allows 1.',
-      hint: 'This is a bug in this tool: report it with these lines. No machine was changed.',
-      detail: ['1. restart BEs', '2. replicas are lost: 2 BEs would be away, and replication allows 1'],
     });
   });
 

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { checkSuccession, headOfMain, type Provenance, provenance } from '#deploy/repository/provenance.ts';
 import type { Marker } from '#deploy/world/world.ts';
 import { GitHubServer } from '../../github/server.ts';
+import { problemOf } from '../problem-of.ts';
 import { gitIn } from './git-in.ts';
 
 let clone: string;
@@ -48,14 +49,10 @@ const check = (by: Provenance, marker: Marker, head: string | null = null) =>
 
 describe('a machine', () => {
   it('that another repository deployed is refused, with the way out', async () => {
-    await expect(check(ours(commits.second, 'acme/copy'), left(commits.first))).rejects.toMatchObject({
-      problem: {
-        code: 'E_OTHER_REPOSITORY',
-        host: '10.0.0.1',
-        step: 'plan',
-        message: '10.0.0.1 was deployed from acme/analytics, but this run is from acme/copy.',
-        hint: "Deploy from acme/analytics. If this repository replaces it, remove state/deployed.json from the machine's deploy_dir by hand.",
-      },
+    expect(await problemOf(check(ours(commits.second, 'acme/copy'), left(commits.first)))).toMatchSnapshot({
+      code: 'E_OTHER_REPOSITORY',
+      host: '10.0.0.1',
+      step: 'plan',
     });
   });
 

@@ -117,14 +117,7 @@ describe('adopt', () => {
     }));
     const { waves, problems } = makePlan(desired, other, adopt);
     expect(waves).toEqual([]);
-    expect(problems.map(({ code, host, message, hint }) => [code, host, message, hint.slice(0, 90)])).toEqual([
-      [
-        'E_ADOPT',
-        '10.0.0.2',
-        'StarRocks on 10.0.0.2 cannot be adopted as it runs now: the container fe1 (starrocks/fe-ubuntu:3.3.18).',
-        'Rename the container to its service (`docker rename OLD starrocks-fe`, `starrocks-be`, `st',
-      ],
-    ]);
+    expect(problems).toMatchSnapshot([{ code: 'E_ADOPT', host: '10.0.0.2' }]);
   });
 
   it('takes over nothing while no FE answers', () => {

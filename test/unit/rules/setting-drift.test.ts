@@ -50,12 +50,8 @@ describe('a declared value that differs in the running nodes', () => {
   it('is left to a restart if it would delete data at once', () => {
     const to = withFeConf('catalog_trash_expire_second: 60');
     const { waves, waiting } = planOf(to, meets(to, [shows('catalog_trash_expire_second', '999999')]));
-    expect([waves, waiting.map(({ code, message }) => `${code} ${message}`)]).toEqual([
-      [],
-      [
-        `E_SETTING_DRIFT catalog_trash_expire_second is 999999 instead of 60 on 3 FEs (${hosts.join(', ')}), and this run cannot set it back without a restart.`,
-      ],
-    ]);
+    expect(waves).toEqual([]);
+    expect(waiting).toMatchSnapshot([{ code: 'E_SETTING_DRIFT' }]);
   });
 
   it('is not set on one FE if the others are to keep another value', () => {

@@ -8,7 +8,6 @@ import { problemOf } from '../problem-of.ts';
 /** What a deploy says to a clone that is not in order: before any machine is asked, and never with a stack trace. */
 let project: Project;
 const at = (path: string): string => join(project.folder, path);
-const MEND = 'Run `npm run compile` and commit generated/. Never edit files there by hand.';
 
 beforeEach(() => {
   project = new Project(keyPair().private);
@@ -33,19 +32,14 @@ describe('generated/', () => {
 
   it('that is not there', async () => {
     rmSync(project.generated, { recursive: true });
-    expect(await refused()).toEqual({
-      code: 'E_NO_GENERATED',
-      message: '~/generated/cluster.json cannot be read: ENOENT.',
-      hint: MEND,
-    });
+    expect(await refused()).toMatchSnapshot({ code: 'E_NO_GENERATED' });
   });
 
   it('whose cluster.json is no JSON', async () => {
     writeFileSync(at('generated/cluster.json'), '{ "format": 1,');
-    expect(await refused()).toMatchObject({
+    expect(await refused()).toMatchSnapshot({
       code: 'E_GENERATED_BROKEN',
       message: expect.stringMatching(/^~\/generated\/cluster\.json cannot be used: .*JSON/),
-      hint: MEND,
     });
   });
 
@@ -62,31 +56,21 @@ describe('generated/', () => {
   it('of which files are missing, all of them told', async () => {
     rmSync(at('generated/hosts/192.0.2.2/docker-compose.yml'));
     rmSync(at('generated/hosts/192.0.2.3/app.env'));
-    expect(await refused()).toEqual({
-      code: 'E_STALE_GENERATED',
-      message:
-        '~/generated/hosts/192.0.2.2/docker-compose.yml is missing. (and 1 more: ~/generated/hosts/192.0.2.3/app.env is missing.)',
-      hint: MEND,
-    });
+    expect(await refused()).toMatchSnapshot({ code: 'E_STALE_GENERATED' });
   });
 
   it('that somebody edited, with the file', async () => {
     appendFileSync(at('generated/hosts/192.0.2.1/conf/fe/fe.conf'), 'qe_max_connection = 1\n');
-    expect(await refused()).toEqual({
-      code: 'E_STALE_GENERATED',
-      message: '~/generated/hosts/192.0.2.1/conf/fe/fe.conf is not what the compiler wrote.',
-      hint: MEND,
-    });
+    expect(await refused()).toMatchSnapshot({ code: 'E_STALE_GENERATED' });
   });
 
   it('that is not what cluster.yaml compiles to', async () => {
     writeFileSync(at('cluster.yaml'), readFileSync(at('cluster.yaml'), 'utf8').replace('3.3.18', '3.3.19'));
-    expect(await refused()).toMatchObject({
+    expect(await refused()).toMatchSnapshot({
       code: 'E_STALE_GENERATED',
       message: expect.stringMatching(
         /^~\/generated is not up to date with ~\/cluster\.yaml: .*hosts\/192\.0\.2\.1\/\.env.* differ\.$/,
       ),
-      hint: 'Run `npm run compile`, review the changes, and commit them. Never edit files there by hand.',
     });
   });
 });
@@ -94,11 +78,7 @@ describe('generated/', () => {
 describe('cluster.yaml', () => {
   it('that is not there', async () => {
     rmSync(at('cluster.yaml'));
-    expect(await refused()).toEqual({
-      code: 'E_NO_CLUSTER_FILE',
-      message: '~/cluster.yaml cannot be read: ENOENT.',
-      hint: 'Check out the whole repository: this run compiles the cluster file and compares the result with generated/.',
-    });
+    expect(await refused()).toMatchSnapshot({ code: 'E_NO_CLUSTER_FILE' });
   });
 
   it('with mistakes, the first with its place, and how many more', async () => {
@@ -106,28 +86,19 @@ describe('cluster.yaml', () => {
       at('cluster.yaml'),
       readFileSync(at('cluster.yaml'), 'utf8').replace('192.0.2.3]', '192.0.2.300, db4]'),
     );
-    expect(await refused()).toMatchObject({
+    expect(await refused()).toMatchSnapshot({
       code: 'E_INVALID_CLUSTER',
       message: expect.stringMatching(/^~\/cluster\.yaml:4:\d+: .*192\.0\.2\.300.* \(and \d+ more\)$/),
-      hint: 'Run `npm run compile`: it shows every problem with its line.',
     });
   });
 });
 
 describe('what a deploy was asked for', () => {
   it('hosts that cluster.yaml does not name', async () => {
-    expect(await refused({ hosts: ['192.0.2.9'] })).toEqual({
-      code: 'E_UNKNOWN_HOST',
-      message: '192.0.2.9 is not in cluster.yaml.',
-      hint: 'Choose among 192.0.2.1, 192.0.2.2, 192.0.2.3.',
-    });
+    expect(await refused({ hosts: ['192.0.2.9'] })).toMatchSnapshot({ code: 'E_UNKNOWN_HOST' });
   });
 
   it('a service that no host has', async () => {
-    expect(await refused({ service: 'starrocks-cn' })).toEqual({
-      code: 'E_UNKNOWN_SERVICE',
-      message: 'No host in cluster.yaml has a service named "starrocks-cn".',
-      hint: 'Choose among starrocks-fe, starrocks-be.',
-    });
+    expect(await refused({ service: 'starrocks-cn' })).toMatchSnapshot({ code: 'E_UNKNOWN_SERVICE' });
   });
 });

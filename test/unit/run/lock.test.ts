@@ -4,6 +4,7 @@ import type { OnProgress } from '#deploy/run/contract.ts';
 import { type Lockable, lockHosts } from '#deploy/run/lock.ts';
 import { type LockOwner, unknown, type World } from '#deploy/world/world.ts';
 import { cluster, deployed, emptyMachine, emptyWorld, withMachine } from '../plan/worlds.ts';
+import { problemOf } from '../problem-of.ts';
 
 const owner = (run: string): LockOwner => ({
   run,
@@ -95,13 +96,9 @@ describe('a run that changes something', () => {
 
   it('does not begin with fewer, and locks nobody', async () => {
     const locks = new Locks();
-    await expect(lock(locks, five, silent(deployed(five), ...last(1, 2, 3)), last(4))).rejects.toMatchObject({
-      problem: {
-        code: 'E_NO_MAJORITY',
-        step: 'lock',
-        message: '2 of 5 FE hosts can be reached, but a run that changes anything must lock a majority of them.',
-        hint: 'Start more FE hosts, or check why they do not answer.',
-      },
+    expect(await problemOf(lock(locks, five, silent(deployed(five), ...last(1, 2, 3)), last(4)))).toMatchSnapshot({
+      code: 'E_NO_MAJORITY',
+      step: 'lock',
     });
     expect(locks.said).toEqual([]);
   });

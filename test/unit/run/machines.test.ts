@@ -3,6 +3,7 @@ import { DeployError } from '#deploy/error.ts';
 import { Sessions } from '#deploy/machine/sessions.ts';
 import { Machines } from '#deploy/run/fleet.ts';
 import { cluster } from '../plan/worlds.ts';
+import { problemOf } from '../problem-of.ts';
 import { runOptions } from './run-options.ts';
 
 /** A run that has reached nobody. */
@@ -10,16 +11,12 @@ const machines = () => new Machines(runOptions(cluster([{}, {}, {}])));
 
 it('a statement that no FE can be reached for says which kind of machine is missing', async () => {
   const running = machines().run({ kind: 'sql', statement: { kind: 'createImage', when: 'before' } }, 'more');
-  await expect(running).rejects.toMatchObject({
-    problem: { code: 'E_NO_FE', message: 'No FE can be reached to run a SQL statement.', hint: 'Start an FE first.' },
-  });
+  expect(await problemOf(running)).toMatchSnapshot({ code: 'E_NO_FE' });
 });
 
 it('nothing is done to a machine whose lock this run does not hold', async () => {
   const running = machines().run({ kind: 'stop', host: '10.0.0.2', service: 'starrocks-fe', expects: '' }, 'observe');
-  await expect(running).rejects.toMatchObject({
-    problem: { code: 'E_NOT_LOCKED', host: '10.0.0.2', message: 'This run does not hold the lock of 10.0.0.2.' },
-  });
+  expect(await problemOf(running)).toMatchSnapshot({ code: 'E_NOT_LOCKED', host: '10.0.0.2' });
 });
 
 it('a node that does not take a setting is remembered on its machine, and the run tells why', async () => {

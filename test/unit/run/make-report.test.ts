@@ -61,9 +61,7 @@ describe('what a plan that restarts BEs warns of', () => {
 
   it('is that some tables have fewer replicas than the cluster counts on', () => {
     expect(reported({ before: totals(60, 180) }).dangers).toEqual([]);
-    expect(reported({ before: totals(60, 178) }).dangers).toEqual([
-      '60 tablets have only 178 replicas, fewer than 3 each: a table with one replica is unavailable while its BE is down.',
-    ]);
+    expect(reported({ before: totals(60, 178) }).dangers).toMatchSnapshot();
     expect(
       reported({ before: totals(60, 178), plan: makePlan(desired, deployed(desired), everything) }).dangers,
     ).toEqual([]);

@@ -33,10 +33,7 @@ it('rows that are there, or that nobody can read, are none', async () => {
 
 it('says why rows could be neither written nor read', async () => {
   const notes = [await ended({ written: 0, lost: 0 }), await ended({ written: 3, lost: null })].map(one => one.notes);
-  expect(notes).toEqual([
-    ['No row could be written to check writes: No alive nodes.'],
-    ['The rows could not be read back: No alive nodes.'],
-  ]);
+  expect(notes).toMatchSnapshot();
 });
 
 it('writes the first row before the first node stops, because a BE that is down may prevent the table', async () => {

@@ -78,18 +78,7 @@ describe('a plan that could go wrong', () => {
     // Nobody is told that it was found to be safe.
     expect(doing.filter(text => text?.startsWith('plan checked'))).toEqual([]);
     expect([outcome, new Set(steps.map(step => step.outcome))]).toEqual(['refused', new Set(['planned'])]);
-    expect(problems).toMatchObject([
-      {
-        code: 'E_PLAN_UNSAFE',
-        message:
-          'The plan was not run, because it is unsafe: the majority of followers is lost: 0 of 3 would be up, and 2 are needed.',
-        detail: [
-          '1. prepare 10.0.0.1, prepare 10.0.0.2, prepare 10.0.0.3',
-          '2. the run would restart starrocks-fe on 10.0.0.1, restart starrocks-fe on 10.0.0.2, restart starrocks-fe on 10.0.0.3',
-          '3. the majority of followers is lost: 0 of 3 would be up, and 2 are needed',
-        ],
-      },
-    ]);
+    expect(problems).toMatchSnapshot([{ code: 'E_PLAN_UNSAFE' }]);
   });
 
   it('is left alone, too, when it became so while the lock was waited for', async () => {

@@ -12,10 +12,7 @@ const late = (...all: BackupSeen[]) =>
   lateBackups(declared, all, now).map(({ expected, found }) => `${expected}: ${found}`);
 
 test('the age of the last backup, and of the last proven one', () => {
-  expect([ageOfBackups([], now), ageOfBackups([backup(5)], now)]).toEqual([
-    'There is no whole backup of this cluster.',
-    'The last backup is 5 h old, and none has proven itself.',
-  ]);
+  expect([ageOfBackups([], now), ageOfBackups([backup(5)], now)]).toMatchSnapshot();
   const text = ageOfBackups([backup(5), backup(72, true), backup(96, true)], now);
   expect(text).toBe('The last backup is 5 h old, and the last proven one 3 days old.');
 });

@@ -140,16 +140,11 @@ describe('the previous cluster.json', () => {
   });
 
   it.each([
-    ['no JSON', '{"format": 1,', 1, 'This is not JSON.'],
-    [
-      'an unresolved merge',
-      '{\n  "format": 1,\n<<<<<<< HEAD\n  "cluster": "a",\n',
-      3,
-      'There is an unresolved merge conflict here.',
-    ],
-    ['a list', '[]', 1, 'This is not what the compiler wrote: it must be object.'],
-  ])('is a problem when it is %s: its ports would be lost', (_what, text, line, message) => {
-    expect(readPrevious(text)).toEqual({ json: undefined, problem: { line, message } });
+    ['no JSON', '{"format": 1,', 1],
+    ['an unresolved merge', '{\n  "format": 1,\n<<<<<<< HEAD\n  "cluster": "a",\n', 3],
+    ['a list', '[]', 1],
+  ])('is a problem when it is %s: its ports would be lost', (_what, text, line) => {
+    expect(readPrevious(text)).toMatchSnapshot({ json: undefined, problem: { line } });
   });
 
   it('is a problem when a port in it is none', () => {

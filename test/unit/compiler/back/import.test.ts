@@ -61,21 +61,21 @@ hosts:
 `);
   });
 
-  it.each<[string, HostEnv[], string]>([
+  it.each<[what: string, hosts: HostEnv[], files: string[]]>([
     [
       'two founding hosts',
       three(machine('h3', app('192.168.1.12').replace('MASTER_HOST=192.168.1.10', 'MASTER_HOST=192.168.1.12'))),
-      'h1/app.env and h3/app.env disagree: MASTER_HOST is 192.168.1.10 in h1/app.env, and MASTER_HOST is 192.168.1.12 in h3/app.env.',
+      ['h1/app.env', 'h3/app.env'],
     ],
     [
       'two Kafkas',
       three(machine('h3', app('192.168.1.12').replace('127.0.0.1', '192.168.1.50'))),
-      'h1/app.env and h3/app.env disagree: KAFKA_HOST is 127.0.0.1 in h1/app.env, and KAFKA_HOST is 192.168.1.50 in h3/app.env.',
+      ['h1/app.env', 'h3/app.env'],
     ],
     [
       'two replication numbers',
       three(machine('h3', app('192.168.1.12'), { fe: 'DEFAULT_REPLICATION_NUM=1\n' })),
-      'h1/app.env and h3/starrocks-fe.env disagree: DEFAULT_REPLICATION_NUM is 3 in h1/app.env, and DEFAULT_REPLICATION_NUM is 1 in h3/starrocks-fe.env.',
+      ['h1/app.env', 'h3/starrocks-fe.env'],
     ],
     [
       'an FE port that one file gives and another leaves to the default',
@@ -83,42 +83,32 @@ hosts:
         machine('h3', app('192.168.1.12'), { fe: 'HTTP_PORT=18030\n' }),
         machine('h4', app('192.168.1.13'), { fe: 'RPC_PORT=9020\n' }),
       ),
-      'h3/starrocks-fe.env and h4/starrocks-fe.env disagree: HTTP_PORT is 18030 in h3/starrocks-fe.env, and HTTP_PORT is 8030 in h4/starrocks-fe.env (the default).',
+      ['h3/starrocks-fe.env', 'h4/starrocks-fe.env'],
     ],
     [
       'two addresses of one machine',
       three(machine('h3', app('192.168.1.12'), { be: 'HOST_IP=192.168.1.13\n' })),
-      'h3/app.env and h3/starrocks-be.env disagree: LOCAL_HOST is 192.168.1.12 in h3/app.env, and HOST_IP is 192.168.1.13 in h3/starrocks-be.env.',
+      ['h3/app.env', 'h3/starrocks-be.env'],
     ],
-    [
-      'one address of two machines',
-      three(machine('h3', app('192.168.1.11'))),
-      'h2/app.env and h3/app.env disagree: LOCAL_HOST is 192.168.1.11 in both.',
-    ],
+    ['one address of two machines', three(machine('h3', app('192.168.1.11'))), ['h2/app.env', 'h3/app.env']],
     [
       'a joiner that would found',
       three(machine('h3', app('192.168.1.12'), { fe: 'FE_INDEX=0\n' })),
-      'h3/starrocks-fe.env and h3/app.env disagree: FE_INDEX is 0 in one, and MASTER_HOST is 192.168.1.10 in the other.',
+      ['h3/starrocks-fe.env', 'h3/app.env'],
     ],
-    [
-      'a founding host that is not among them',
-      [machine('h2', app('192.168.1.11'))],
-      'MASTER_HOST is 192.168.1.10, but no file has it as LOCAL_HOST: name the app.env of that machine too.',
-    ],
-    ['no address', three(machine('h3', 'MASTER_HOST=192.168.1.10\n')), 'h3/app.env has no LOCAL_HOST.'],
-    ['no founding host', [machine('h1', 'LOCAL_HOST=192.168.1.10\n')], 'MASTER_HOST is missing in h1/app.env.'],
+    ['a founding host that is not among them', [machine('h2', app('192.168.1.11'))], []],
+    ['no address', three(machine('h3', 'MASTER_HOST=192.168.1.10\n')), ['h3/app.env']],
+    ['no founding host', [machine('h1', 'LOCAL_HOST=192.168.1.10\n')], ['h1/app.env']],
     [
       'a port that is no number',
       three(machine('h3', app('192.168.1.12'), { be: 'BE_PORT=$PORT\n' })),
-      'h3/starrocks-be.env: BE_PORT is "$PORT", but should be a number.',
+      ['h3/starrocks-be.env'],
     ],
-    [
-      'a gap in the instances',
-      three(machine('h3', app('192.168.1.12'), { be: '', 'be-2': '' })),
-      'Beside h3/app.env, starrocks-be-1.env is missing, but a later instance has its file.',
-    ],
-  ])('refuses %s, and names the files and the values', (_what, hosts, problem) => {
-    expect(importEnvFiles(hosts)).toEqual({ text: null, problems: [problem] });
+    ['a gap in the instances', three(machine('h3', app('192.168.1.12'), { be: '', 'be-2': '' })), ['h3/app.env']],
+  ])('refuses %s, and names the files and the values', (_what, hosts, files) => {
+    const imported = importEnvFiles(hosts);
+    expect([...new Set(imported.problems?.join().match(/h\d\/[\w-]+\.env/g))]).toEqual(files);
+    expect(imported).toMatchSnapshot({ text: null });
   });
 
   it('tells all disagreements at once', () => {
@@ -138,14 +128,7 @@ hosts:
       'be-1': '# later\n',
     };
     const { notes } = importEnvFiles([machine('h1', app('192.168.1.10', 'PASSWORD=hunter2\nBE_PORT=1\n'), services)]);
-    const other = 'not KEY=value, or written again below';
-    expect(notes).toEqual([
-      'h1/app.env: not imported: line 5 (PASSWORD), line 6 (BE_PORT).',
-      'h1/starrocks-fe.env: not imported: line 2 (JAVA_OPTS).',
-      `h1/starrocks-be.env: not imported: line 3 (${other}), line 5 (${other}), line 6 (${other}).`,
-      'h1/starrocks-be-1.env has no settings, so the defaults apply.',
-      '`default_replication_num` is 1 and not 3, because only 1 machine has a BE.',
-    ]);
+    expect(notes).toMatchSnapshot();
   });
 
   const zoned = (address: string, zone: string, more = '') =>
@@ -171,12 +154,7 @@ hosts:
     ]);
     expect(text).not.toContain('hunter2');
     expect(text).toContain('\n    be_env:\n      TZ: UTC\n');
-    expect(notes).toEqual([
-      '192.168.1.10/starrocks-fe.env: not imported: line 5 (MYSQL_PWD).',
-      'h2/starrocks-be.env: not imported: line 2 (AWS_REGION).',
-      'h2/starrocks-be-1.env: not imported: line 2 (AWS_REGION).',
-      'Give the deploy the secrets of the FEs as AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN.',
-    ]);
+    expect(notes).toMatchSnapshot();
   });
 
   it.each(['http://ops:hunter2#1@proxy:3128', 'AKIAHUNTER2HUNTER2HU'])(
@@ -204,9 +182,7 @@ hosts:
     const role = (word: string) =>
       importEnvFiles(three(machine('h3', app('192.168.1.12'), { fe: `FE_ROLE=${word}\n` })));
     expect(role('OBSERVER').text).toContain('fe: observer');
-    expect(role('leader').problems).toEqual([
-      'h3/starrocks-fe.env: FE_ROLE is "leader", but should be follower or observer.',
-    ]);
+    expect(role('leader').problems).toMatchSnapshot();
   });
 
   it('reads env files as people write them', () => {

@@ -114,10 +114,7 @@ compiled for 2 machines of analytics
 
   it('says what to do when there is no cluster file', () => {
     rmSync(project.path('cluster.yaml'));
-    expect(project.run()).toMatchObject({
-      code: 1,
-      stderr: 'error: cluster.yaml cannot be read (ENOENT). Name another file with --cluster FILE.\n',
-    });
+    expect(project.run()).toMatchSnapshot({ code: 1 });
   });
 
   it('shows an unresolved merge in cluster.json at its line, and writes nothing', () => {
@@ -162,10 +159,7 @@ compiled for 2 machines of analytics
 
   it.each(['.', '..', '/'])('refuses to replace %j, which holds more than compiled files', out => {
     const before = snapshot(project.root);
-    expect(project.run(['--out', out])).toMatchObject({
-      code: 1,
-      stderr: `error: ${out} holds more than compiled files. Name a folder of its own with --out FOLDER.\n`,
-    });
+    expect(project.run(['--out', out])).toMatchSnapshot({ code: 1 });
     expect(snapshot(project.root)).toEqual(before);
   });
 
@@ -248,14 +242,7 @@ describe('npm run import', () => {
   it('writes a cluster.yaml that compiles, from app.env files and what lies beside them', () => {
     rmSync(project.path('cluster.yaml'));
     const files = ['10', '11', '12'].map(last => machine(`h${last}`, `192.168.1.${last}`));
-    expect(project.run(['import', ...files])).toMatchObject({
-      code: 0,
-      stdout: 'cluster.yaml written: 3 machines. Check it, then run `npm run compile`.\n',
-      stderr: `  192.168.1.10  founding FE (h10/starrocks-fe.env), BE (h10/starrocks-be.env)
-  192.168.1.11  follower FE (h11/starrocks-fe.env), BE (h11/starrocks-be.env)
-  192.168.1.12  follower FE (h12/starrocks-fe.env), BE (h12/starrocks-be.env)
-`,
-    });
+    expect(project.run(['import', ...files])).toMatchSnapshot({ code: 0 });
     expect(project.run()).toMatchObject({ code: 0, stderr: '' });
     expect(project.read('generated/hosts/192.168.1.12/starrocks-fe.env')).toContain('HTTP_PORT=18030\n');
   });
@@ -263,10 +250,7 @@ describe('npm run import', () => {
   it('writes over an existing file only with --force', () => {
     const files = ['10', '11', '12'].map(last => machine(`h${last}`, `192.168.1.${last}`));
     const before = project.read('cluster.yaml');
-    expect(project.run(['import', ...files])).toMatchObject({
-      code: 1,
-      stderr: 'error: cluster.yaml exists. Write over it with --force, or print with --out -.\n',
-    });
+    expect(project.run(['import', ...files])).toMatchSnapshot({ code: 1 });
     expect(project.read('cluster.yaml')).toBe(before);
     const printed = project.run(['import', ...files, '--out', '-']).stdout;
     expect(printed).toContain('http_port: 18030');
@@ -310,10 +294,7 @@ warning: h1: not read: fe.conf, starrocks-fe.env.txt.
   });
 
   it('says which file cannot be read', () => {
-    expect(project.run(['import', 'h1/app.env'])).toMatchObject({
-      code: 1,
-      stderr: 'error: h1/app.env cannot be read (ENOENT). Name the app.env of each machine.\n',
-    });
+    expect(project.run(['import', 'h1/app.env'])).toMatchSnapshot({ code: 1 });
   });
 });
 

@@ -87,20 +87,7 @@ describe('what --check says', () => {
     const text = before.get(appEnv)?.text ?? '';
     const found = new Map<string, FoundFile>(before).set(appEnv, file(text.replace('127.0.0.1', '10.0.0.9')));
     const stale = differences(before, found, writtenFiles(previous));
-    expect(renderStale(stale, before, found, names)).toBe(`generated/${appEnv} was edited by hand
---- generated/${appEnv} (now)
-+++ generated/${appEnv} (compiled)
-@@ -1,4 +1,4 @@
--KAFKA_HOST=10.0.0.9
-+KAFKA_HOST=127.0.0.1
- DEFAULT_REPLICATION_NUM=3
- MASTER_HOST=192.168.1.10
- LOCAL_HOST=192.168.1.10
-
-generated is stale: 1 file.
-Run \`npm run compile\` and commit the result: it writes every file again from cluster.yaml.
-Make manual edits in cluster.yaml instead: the compiler overwrites files in generated.
-`);
+    expect(renderStale(stale, before, found, names)).toMatchSnapshot();
   });
 
   it('shows what an edited file holds without letting it move the cursor', () => {
@@ -113,9 +100,7 @@ Make manual edits in cluster.yaml instead: the compiler overwrites files in gene
   it('names a file that nobody compiled without showing it', () => {
     const found = new Map<string, FoundFile>(before).set('notes.txt', file(null));
     const text = renderStale(differences(before, found, writtenFiles(previous)), before, found, names);
-    expect(text).toBe(
-      'generated/notes.txt was not written by the compiler\n\ngenerated is stale: 1 file.\nMove files that the compiler did not write out of generated.\n',
-    );
+    expect(text).toMatchSnapshot();
   });
 });
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { diagnose } from './diagnose.ts';
+import { expectDiagnostics } from './expect-diagnostics.ts';
 import { compiledQuietly } from './reading.ts';
 
 const bucket =
@@ -34,21 +35,17 @@ it('databases can be chosen', () => {
 
 describe('a backup that could not be made', () => {
   it.each([
-    ['no keys', bucket.replace(/, secrets.*/, ' }'), 'E_BACKUP A backup needs the keys of its bucket'],
-    ['one key', bucket.replace('aws.s3.access_key: ID, ', ''), 'E_BACKUP A backup needs the keys of its bucket'],
-    ['no place', bucket.replace('aws.s3.region: eu-central-1', ''), 'E_BACKUP The bucket has neither a region'],
-    ['another protocol', bucket.replace('s3:', 'hdfs:'), 'Backups go only into an S3 bucket'],
-    ['a folder', '{ location: /mnt/nfs/backups }', 'Backups go only into an S3 bucket'],
-    ['a sign that StarRocks takes for a pattern', bucket.replace('/a"', '/a[1]"'), 'from a folder with `[`'],
-    ['no location', '{}', 'E_MISSING_KEY'],
-    [
-      'a misspelt property',
-      bucket.replace('region', 'regoin, aws.s3.region'),
-      'A backup has no property `aws.s3.regoin`',
-    ],
-    ['a secret in git', bucket.replace('KEY', 'wJalrXUtnFEMI/K7MDENG'), 'E_PASSWORD'],
-  ])('is refused: %s', (_, backup, begin) => {
-    expect(diagnose(file(backup))).toEqual([expect.stringContaining(begin)]);
+    ['no keys', bucket.replace(/, secrets.*/, ' }'), '5:21 E_BACKUP'],
+    ['one key', bucket.replace('aws.s3.access_key: ID, ', ''), '5:21 E_BACKUP'],
+    ['no place', bucket.replace('aws.s3.region: eu-central-1', ''), '5:21 E_BACKUP'],
+    ['another protocol', bucket.replace('s3:', 'hdfs:'), '5:21 E_BACKUP'],
+    ['a folder', '{ location: /mnt/nfs/backups }', '5:21 E_BACKUP'],
+    ['a sign that StarRocks takes for a pattern', bucket.replace('/a"', '/a[1]"'), '5:21 E_BACKUP'],
+    ['no location', '{}', '5:9 E_MISSING_KEY'],
+    ['a misspelt property', bucket.replace('region', 'regoin, aws.s3.region'), '5:53 E_UNKNOWN_KEY'],
+    ['a secret in git', bucket.replace('KEY', 'wJalrXUtnFEMI/K7MDENG'), '5:137 E_PASSWORD'],
+  ])('is refused: %s', (_, backup, expected) => {
+    expectDiagnostics(diagnose(file(backup)), [expected]);
   });
 });
 

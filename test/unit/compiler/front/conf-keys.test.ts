@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { feConf } from '#compiler/emit/conf.ts';
 import { saidOf, withHost } from './diagnose.ts';
+import { expectDiagnostics } from './expect-diagnostics.ts';
 import { read } from './reading.ts';
 
 const said = (release: string, conf: string): string[] => saidOf(conf, release);
@@ -56,11 +57,7 @@ describe('a folder in a conf file', () => {
     ['be_conf', 'storage_root_path', '/opt/starrocks/be/storage'],
     ['be_conf', 'sys_log_dir', '"${STARROCKS_HOME}/log"'],
   ])('%s: %s needs no other key if it is a place in the container', (file, key, path) => {
-    expect(said('4.1.8', `${file}: { ${key}: ${path} }`)).toEqual([
-      expect.stringContaining(
-        `E_CONF_KEY \`${key}\` is a folder of the container here, not of the machine. | Delete the line`,
-      ),
-    ]);
+    expectDiagnostics(said('4.1.8', `${file}: { ${key}: ${path} }`), ['8:24 E_CONF_KEY']);
   });
 });
 

@@ -1,32 +1,20 @@
 import { describe, expect, it } from 'vitest';
 import { diagnose, saidOf, withLine } from './diagnose.ts';
+import { expectDiagnostics } from './expect-diagnostics.ts';
 
 describe('a path in a conf file', () => {
   it.each([
-    [
-      'fe_conf: { small_file_dir: /data/small }',
-      '`small_file_dir` is `/data/small`, but the container has no such file or folder. | Bring it from the machine: `fe_files: { /data/small: /data/small }`.',
-    ],
-    [
-      'fe_conf: { ssl_keystore_location: /opt/starrocks/fe/conf/keystore.p12 }',
-      '| Bring it from the machine: `fe_files: { keystore.p12: /path/on/the/machine }`.',
-    ],
-    ['fe_conf: { small_file_dir: /data/small/ }', '`fe_files: { /data/small: /data/small }`'],
-    ['be_conf: { query_scratch_dirs: /tmp/a;/data/b }', '`query_scratch_dirs` is `/data/b`'],
-    ['be_conf: { x: /opt/starrocks/fe/log }', '`x` is `/opt/starrocks/fe/log`'],
-    ['be_conf: { x: "${STARROCKS_HOME}/mine" }', '`x` is `/opt/starrocks/be/mine`'],
-    [
-      'be_conf: { starlet_cache_dir: /opt/starrocks/cn/cache }',
-      '| Delete the line: `cn: { cache: [/data/cache] }` names the folder on the machine.',
-    ],
-    [
-      'be_conf: { small_file_dir: /opt/starrocks/be/small }',
-      '| Delete the line, or bring a folder of the machine to another place: `be_conf: { small_file_dir: /data/small }, be_files: { /data/small: /data/small }`.',
-    ],
-    ['be_conf: { x: /opt/starrocks/be/storage-old }', '`x` is `/opt/starrocks/be/storage-old`'],
-  ])('that no container has is refused: %s', (conf, message) => {
-    expect(saidOf(conf)).toEqual([expect.stringMatching(/ E_CONF_PATH /)]);
-    expect(saidOf(conf)[0]).toContain(message);
+    ['fe_conf: { small_file_dir: /data/small }', '8:40 E_CONF_PATH'],
+    ['fe_conf: { ssl_keystore_location: /opt/starrocks/fe/conf/keystore.p12 }', '8:47 E_CONF_PATH'],
+    ['fe_conf: { small_file_dir: /data/small/ }', '8:40 E_CONF_PATH'],
+    ['be_conf: { query_scratch_dirs: /tmp/a;/data/b }', '8:44 E_CONF_PATH'],
+    ['be_conf: { x: /opt/starrocks/fe/log }', '8:27 E_CONF_PATH'],
+    ['be_conf: { x: "${STARROCKS_HOME}/mine" }', '8:27 E_CONF_PATH'],
+    ['be_conf: { starlet_cache_dir: /opt/starrocks/cn/cache }', '8:43 E_CONF_PATH'],
+    ['be_conf: { small_file_dir: /opt/starrocks/be/small }', '8:40 E_CONF_PATH'],
+    ['be_conf: { x: /opt/starrocks/be/storage-old }', '8:27 E_CONF_PATH'],
+  ])('that no container has is refused: %s', (conf, expected) => {
+    expectDiagnostics(saidOf(conf), [expected]);
   });
 
   it.each([

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import { diagnose, saidOf, withLine } from './diagnose.ts';
+import { expectDiagnostics } from './expect-diagnostics.ts';
 import { compiledQuietly } from './reading.ts';
 import { wayOut } from './to-the-end.ts';
 
@@ -62,11 +63,11 @@ describe('a secret environment variable', () => {
   });
 
   it.each([
-    ['HTTP_PORT: A', 'E_ENVIRONMENT `HTTP_PORT` is written by the compiler and cannot be set in `fe_secrets`.'],
-    ['JAVA_TOOL_OPTIONS: A', 'would be in the log: every JVM prints it when it starts.'],
-    ['AWS_SESSION_TOKEN: eyJhbGciOi', 'E_PASSWORD `AWS_SESSION_TOKEN` must name an environment variable of the run'],
-  ])('is refused as %s', (written, said) => {
-    expect(saidOf(`fe_secrets: { ${written} }`)).toEqual([expect.stringContaining(said)]);
+    ['HTTP_PORT: A', '8:27 E_ENVIRONMENT'],
+    ['JAVA_TOOL_OPTIONS: A', '8:27 E_ENVIRONMENT'],
+    ['AWS_SESSION_TOKEN: eyJhbGciOi', '8:46 E_PASSWORD'],
+  ])('is refused as %s', (written, expected) => {
+    expectDiagnostics(saidOf(`fe_secrets: { ${written} }`), [expected]);
   });
 
   it('is named by the refusal of one that everybody can read', () => {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { diagnose, saidOf, three, withLine } from './diagnose.ts';
+import { expectDiagnostics } from './expect-diagnostics.ts';
 import { compiled, compiledQuietly } from './reading.ts';
 
 const xml = `<configuration>
@@ -53,24 +54,18 @@ describe('a file beside the conf', () => {
   });
 
   it.each([
-    ['fe.conf: a b', 'E_FILE_PLACE `fe.conf` is written by the compiler. | Write its lines under `fe_conf`.'],
-    [
-      '/etc/hosts: a b',
-      'E_FILE_PLACE Docker writes `/etc/hosts` of a container. | Write the names under `extra_hosts`.',
-    ],
-    ['/opt/starrocks/fe/meta: /data', 'E_FILE_PLACE `/opt/starrocks/fe/meta` would cover what StarRocks'],
-    ['/opt/starrocks/run/state/fe: /data', 'E_FILE_PLACE `/opt/starrocks/run/state/fe` would cover'],
-    ['../fe.conf: a b', 'E_FILE_PLACE `../fe.conf` is neither the name of a file beside fe.conf nor a path'],
-    [
-      'a.xml: ""',
-      'E_FILE_CONTENT `a.xml` is empty. | Write the text of the file below `a.xml: |`, or the absolute path',
-    ],
-    ['a.xml: conf/a.xml', 'E_FILE_CONTENT `conf/a.xml` is the path of a file that the compiler does not read.'],
-    ['a.xml: ./a.xml', 'E_FILE_CONTENT `./a.xml` is the path'],
-    ['a.xml: /etc/../a.xml', 'E_FILE_CONTENT `/etc/../a.xml` is not the plain form of a path.'],
-    ['a.xml: "/etc/a b:c"', 'E_FILE_CONTENT `/etc/a b:c` is not the plain form of a path.'],
-  ])('is refused, and says what to write instead: %s', (line, message) => {
-    expect(saidOf(`fe_files: { ${line} }`)).toEqual([expect.stringContaining(message)]);
+    ['fe.conf: a b', '8:25 E_FILE_PLACE'],
+    ['/etc/hosts: a b', '8:25 E_FILE_PLACE'],
+    ['/opt/starrocks/fe/meta: /data', '8:25 E_FILE_PLACE'],
+    ['/opt/starrocks/run/state/fe: /data', '8:25 E_FILE_PLACE'],
+    ['../fe.conf: a b', '8:25 E_FILE_PLACE'],
+    ['a.xml: ""', '8:32 E_FILE_CONTENT'],
+    ['a.xml: conf/a.xml', '8:32 E_FILE_CONTENT'],
+    ['a.xml: ./a.xml', '8:32 E_FILE_CONTENT'],
+    ['a.xml: /etc/../a.xml', '8:32 E_FILE_CONTENT'],
+    ['a.xml: "/etc/a b:c"', '8:32 E_FILE_CONTENT'],
+  ])('is refused, and says what to write instead: %s', (line, expected) => {
+    expectDiagnostics(saidOf(`fe_files: { ${line} }`), [expected]);
   });
 
   it.each([

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { saidOf, withHost } from './diagnose.ts';
+import { expectDiagnostics } from './expect-diagnostics.ts';
 import { compiled } from './reading.ts';
 
 describe('names that containers must know', () => {
@@ -16,11 +17,11 @@ describe('names that containers must know', () => {
   });
 
   it.each([
-    ['192.168.1.50: namenode', '`192.168.1.50` is an address, not a name. | Write `namenode: 192.168.1.50`.'],
-    ['namenode: nn.internal', '`nn.internal` is not an IP address. | Write the address that the name stands for.'],
-    ['"a b": 192.168.1.50', '`a b` is not a host name. | Write one name, such as `namenode.internal`.'],
-    ['LocalHost: 192.168.1.50', '`localhost` is the container itself, which its health check asks. | Delete the line.'],
-  ])('are refused where nobody could look them up: %s', (line, message) => {
-    expect(saidOf(`extra_hosts: { ${line} }`)).toEqual([expect.stringContaining(`E_EXTRA_HOSTS ${message}`)]);
+    ['192.168.1.50: namenode', '8:28 E_EXTRA_HOSTS'],
+    ['namenode: nn.internal', '8:38 E_EXTRA_HOSTS'],
+    ['"a b": 192.168.1.50', '8:28 E_EXTRA_HOSTS'],
+    ['LocalHost: 192.168.1.50', '8:28 E_EXTRA_HOSTS'],
+  ])('are refused where nobody could look them up: %s', (line, expected) => {
+    expectDiagnostics(saidOf(`extra_hosts: { ${line} }`), [expected]);
   });
 });

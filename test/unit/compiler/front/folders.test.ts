@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { diagnose, saidOf, withHost, withLine } from './diagnose.ts';
+import { expectDiagnostics } from './expect-diagnostics.ts';
 import { compiled } from './reading.ts';
 
 const folders =
@@ -45,18 +46,15 @@ describe('folders of one’s own', () => {
   });
 
   it.each([
-    ['fe_meta: data/fe', 'E_STORAGE_FOLDER `folders.fe_meta` must be an absolute path, but `data/fe` is not.'],
-    ['fe_meta: /var/log/fe', 'E_STORAGE_FOLDER `/var/log/fe` is inside a system folder.'],
-    ['fe_log: /var/log', 'E_STORAGE_FOLDER `/var/log` is shared with other programs.'],
-    ['be_spill: /tmp/spill', 'E_STORAGE_FOLDER `/tmp/spill` is emptied when the machine boots.'],
-    ['be_log: /opt/starrocks-ha/log', 'E_STORAGE_SHARED `/opt/starrocks-ha/log` and `deploy_dir`'],
-    [
-      'fe_log: /data/a, be_log: /data/a',
-      'E_STORAGE_SHARED On 192.168.1.10, `/data/a` of BE 0 is also a folder of the FE.',
-    ],
-    ['fe_meta: /data/a, fe_log: /data/a.state', 'E_STORAGE_SHARED On 192.168.1.10, `/data/a.state` of the FE is also'],
-  ])('are refused where they would be lost, or in the way: %s', (written, message) => {
-    expect(saidOf(`folders: { ${written} }`)).toEqual([expect.stringContaining(message)]);
+    ['fe_meta: data/fe', '8:33 E_STORAGE_FOLDER'],
+    ['fe_meta: /var/log/fe', '8:33 E_STORAGE_FOLDER'],
+    ['fe_log: /var/log', '8:32 E_STORAGE_FOLDER'],
+    ['be_spill: /tmp/spill', '8:34 E_STORAGE_FOLDER'],
+    ['be_log: /opt/starrocks-ha/log', '8:32 E_STORAGE_SHARED @ 5:5'],
+    ['fe_log: /data/a, be_log: /data/a', '8:49 E_STORAGE_SHARED @ 8:32'],
+    ['fe_meta: /data/a, fe_log: /data/a.state', '8:50 E_STORAGE_SHARED @ 8:33'],
+  ])('are refused where they would be lost, or in the way: %s', (written, expected) => {
+    expectDiagnostics(saidOf(`folders: { ${written} }`), [expected]);
   });
 
   it('are no data folders: a BE empties that for spilled data', () => {

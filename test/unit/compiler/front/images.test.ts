@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { diagnose, withLine } from './diagnose.ts';
+import { expectDiagnostics } from './expect-diagnostics.ts';
 import { compiledQuietly } from './reading.ts';
 
 const imagesOf = (images: string) => {
@@ -32,14 +33,12 @@ describe('a registry', () => {
     expect(imagesOf(`{ ${login} }`).login).toEqual({ registry: 'docker.io', ...wanted });
     expect(imagesOf(`{ registry: "mirror:5000/a", ${login} }`).login).toEqual({ registry: 'mirror:5000', ...wanted });
     const both = diagnose(withLine(`images: { over_ssh: true, ${login} }`));
-    expect(both).toEqual([expect.stringContaining('E_IMAGE With `over_ssh`, only the machine that runs the deploy')]);
+    expectDiagnostics(both, ['8:42 E_IMAGE']);
   });
 });
 
 it('digits behind a colon are a tag, and a port only in front of a path', () => {
   expect(imagesOf('{ fe: k:2, be: mirror:5000/k:2 }').names.slice(0, 2)).toEqual(['k:2', 'mirror:5000/k:2']);
-  expect(diagnose(withLine('images: { fe: mirror:5000/k }'))).toEqual([
-    '8:15 E_IMAGE `mirror:5000/k` has neither a tag nor a digest, which means `latest`. | Write `mirror:5000/k:3.3.18`.',
-  ]);
+  expectDiagnostics(diagnose(withLine('images: { fe: mirror:5000/k }')), ['8:15 E_IMAGE']);
   expect(diagnose(withLine('images: { fe: k:2:3 }'))).toEqual([expect.stringContaining('is not an image reference')]);
 });

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { hostFile, hostFolder } from '#compiler/contract/address.ts';
 import { addressIn } from '#compiler/forms/address.ts';
 import { diagnose } from './diagnose.ts';
+import { expectDiagnostics } from './expect-diagnostics.ts';
 import { compiled } from './reading.ts';
 
 /** The third machine stands in line 7. */
@@ -48,21 +49,21 @@ describe('machines with IPv6 addresses', () => {
   });
 
   it.each([
-    ['fe80::1%eth0', 'E_ADDRESS_RESERVED `fe80::1%eth0` is a link-local address, which StarRocks does not use.'],
-    ['::1', 'E_ADDRESS_RESERVED `::1` is the address by which each machine calls itself.'],
-    ['"::"', 'E_ADDRESS_RESERVED `::` is a reserved address.'],
-    ['ff02::1', 'E_ADDRESS_RESERVED `ff02::1` is a multicast address.'],
-    ['fd00::/64', 'E_ADDRESS_RESERVED `fd00::/64` is the address of a network.'],
-    ['::ffff:10.0.0.1', 'E_ADDRESS_RESERVED `::ffff:10.0.0.1` is an IPv4 address in the form of IPv6,'],
-    ['fd00::1::2', 'E_ADDRESS `fd00::1::2` is not one IPv6 address.'],
-    ['fd00::10-12', 'E_ADDRESS `fd00::10-12` is not one IPv6 address.'],
-    ['fd00::c, fd00::d', 'E_ADDRESS `fd00::c, fd00::d` is 2 addresses, but each machine needs its own entry.'],
-    ['fd00::c%eth0', 'E_ADDRESS `fd00::c%eth0` is more than an address. | Write fd00::c.'],
-    ['"[fd00::c]:2222"', 'E_ADDRESS `[fd00::c]:2222` contains a port.'],
-    ['[fd00::c]', 'E_ADDRESS In YAML, brackets make a list. | Write fd00::c.'],
-    ['FD00:0::B', 'E_ADDRESS_DUPLICATE fd00::b is written twice,'],
-  ])('are no machine as %s', (written, said) => {
-    expect(diagnose(yaml(written))).toEqual([expect.stringContaining(`7:5 ${said}`)]);
+    ['fe80::1%eth0', '7:5 E_ADDRESS_RESERVED'],
+    ['::1', '7:5 E_ADDRESS_RESERVED'],
+    ['"::"', '7:5 E_ADDRESS_RESERVED'],
+    ['ff02::1', '7:5 E_ADDRESS_RESERVED'],
+    ['fd00::/64', '7:5 E_ADDRESS_RESERVED'],
+    ['::ffff:10.0.0.1', '7:5 E_ADDRESS_RESERVED'],
+    ['fd00::1::2', '7:5 E_ADDRESS'],
+    ['fd00::10-12', '7:5 E_ADDRESS'],
+    ['fd00::c, fd00::d', '7:5 E_ADDRESS'],
+    ['fd00::c%eth0', '7:5 E_ADDRESS'],
+    ['"[fd00::c]:2222"', '7:5 E_ADDRESS'],
+    ['[fd00::c]', '7:5 E_ADDRESS'],
+    ['FD00:0::B', '7:5 E_ADDRESS_DUPLICATE @ 6:5'],
+  ])('are no machine as %s', (written, expected) => {
+    expectDiagnostics(diagnose(yaml(written)), [expected]);
   });
 
   it('are the only ones with a prefix of three digits', () => {
@@ -70,11 +71,9 @@ describe('machines with IPv6 addresses', () => {
   });
 
   it('stand beside no IPv4 addresses', () => {
-    expect(diagnose(yaml('10.0.0.3'))).toEqual([
-      '7:5 E_ADDRESS_IPV6 10.0.0.3 is an IPv4 address, but the other machines have IPv6 addresses. | Write its IPv6 address here, and `ssh: { ssh_host: 10.0.0.3 }` if it is reached there.',
-    ]);
-    expect(diagnose(yaml().replaceAll('fd00::a', '10.0.0.1').replace('fd00::b', '10.0.0.2'))).toEqual([
-      expect.stringContaining('7:5 E_ADDRESS_IPV6 fd00::c is an IPv6 address, but the other machines have IPv4'),
+    expectDiagnostics(diagnose(yaml('10.0.0.3')), ['7:5 E_ADDRESS_IPV6']);
+    expectDiagnostics(diagnose(yaml().replaceAll('fd00::a', '10.0.0.1').replace('fd00::b', '10.0.0.2')), [
+      '7:5 E_ADDRESS_IPV6',
     ]);
     expect(diagnose(yaml('fd00::c', 'clients: { hosts: [fd00::a, fd00::b], address: 10.0.0.9 }\n'))).toEqual([
       expect.stringContaining('E_CLIENTS_ADDRESS `clients.address` is 10.0.0.9, which is no IPv6 address.'),
@@ -82,9 +81,7 @@ describe('machines with IPv6 addresses', () => {
   });
 
   it('have no location, because StarRocks cannot set one', () => {
-    expect(diagnose(yaml('{ address: fd00::c, labels: { location: "rack:r1" } }'))).toEqual([
-      expect.stringContaining('E_ADDRESS_IPV6 StarRocks cannot set the location of a BE that has an IPv6 address.'),
-    ]);
+    expectDiagnostics(diagnose(yaml('{ address: fd00::c, labels: { location: "rack:r1" } }')), ['7:45 E_ADDRESS_IPV6']);
   });
 
   it('need StarRocks 3.3', () => {

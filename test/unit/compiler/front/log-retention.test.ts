@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { feConf } from '#compiler/emit/conf.ts';
 import { saidOf } from './diagnose.ts';
+import { expectDiagnostics } from './expect-diagnostics.ts';
 
 describe('how long logs stay', () => {
   it('is up to the user, for every log of an FE', () => {
@@ -18,27 +19,23 @@ describe('how long logs stay', () => {
   });
 
   it.each([
-    ['sys_log_delete_age: 7', '`sys_log_delete_age` must be a time in days or hours, but is `7`.'],
-    ['audit_log_delete_age: 7 days', '`audit_log_delete_age` must be a time in days or hours, but is `7 days`.'],
-    ['sys_log_delete_age: d', '`sys_log_delete_age` must be a time in days or hours, but is `d`.'],
-    ['sys_log_roll_interval: WEEK', '`sys_log_roll_interval` must be `DAY` or `HOUR`, but is `WEEK`.'],
-    ['sys_log_roll_num: 0', '`sys_log_roll_num` must be a number above 0, but is `0`.'],
-    ['log_roll_size_mb: 1K', '`log_roll_size_mb` must be a number above 0, but is `1K`.'],
-  ])('is refused where an FE would not start, or not log: %s', (line, message) => {
-    expect(saidOf(`fe_conf: { ${line} }`)).toEqual([expect.stringContaining(`E_FORMAT ${message} | For example \``)]);
+    ['sys_log_delete_age: 7', '8:44 E_FORMAT'],
+    ['audit_log_delete_age: 7 days', '8:46 E_FORMAT'],
+    ['sys_log_delete_age: d', '8:44 E_FORMAT'],
+    ['sys_log_roll_interval: WEEK', '8:47 E_FORMAT'],
+    ['sys_log_roll_num: 0', '8:42 E_FORMAT'],
+    ['log_roll_size_mb: 1K', '8:42 E_FORMAT'],
+  ])('is refused where an FE would not start, or not log: %s', (line, expected) => {
+    expectDiagnostics(saidOf(`fe_conf: { ${line} }`), [expected]);
   });
 
   it('has other keys for a BE than for an FE', () => {
     expect(saidOf('be_conf: { sys_log_roll_num: 5, sys_log_roll_mode: TIME-DAY }')).toEqual([]);
-    expect(saidOf('be_conf: { sys_log_delete_age: 7d }')).toEqual([
-      '8:24 W_CONF_KEY `sys_log_delete_age` has no effect: a BE does not read it. | Write `sys_log_roll_mode` or `sys_log_roll_num`.',
-    ]);
+    expectDiagnostics(saidOf('be_conf: { sys_log_delete_age: 7d }'), ['8:24 W_CONF_KEY']);
     expect(saidOf('be_conf: { sys_log_roll_mode: SIZE-GB-1 }')).toEqual([
       expect.stringContaining('E_FORMAT `sys_log_roll_mode` must be `TIME-DAY`'),
     ]);
-    expect(saidOf('fe_conf: { sys_log_roll_mode: SIZE-MB-1024 }')).toEqual([
-      expect.stringContaining('W_CONF_KEY `sys_log_roll_mode` has no effect: an FE does not read it.'),
-    ]);
+    expectDiagnostics(saidOf('fe_conf: { sys_log_roll_mode: SIZE-MB-1024 }'), ['8:24 W_CONF_KEY']);
   });
 });
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { diagnose, withHost, withLine } from './diagnose.ts';
+import { expectDiagnostics } from './expect-diagnostics.ts';
 import { read } from './reading.ts';
 
 const alone = 'be: none';
@@ -35,33 +36,21 @@ describe('monitoring', () => {
   });
 
   it.each([
-    [
-      'a machine that is no host',
-      withLine('monitoring: { host: 192.168.1.20 }'),
-      '8:21 E_MONITORING_HOST `monitoring.host` is 192.168.1.20, which is not among the hosts. | Add `{ address: 192.168.1.20, fe: none, be: none }` to `hosts`, or write the address of one of them.',
-    ],
-    [
-      'a name',
-      withLine('monitoring: { host: grafana.internal }'),
-      '8:21 E_MONITORING_HOST `monitoring.host` is grafana.internal, which is not among the hosts. | Write the address of one of the hosts.',
-    ],
+    ['a machine that is no host', withLine('monitoring: { host: 192.168.1.20 }'), '8:21 E_MONITORING_HOST'],
+    ['a name', withLine('monitoring: { host: grafana.internal }'), '8:21 E_MONITORING_HOST'],
     [
       'a port that StarRocks has there',
       withLine('monitoring: { host: 192.168.1.12, ports: { grafana: 8030 } }'),
-      '8:53 E_PORT_COLLISION On 192.168.1.12, `grafana` of `monitoring` is 8030, and so is `http_port` of the FE, the default. | Give one of them another port. @ 7:5',
+      '8:53 E_PORT_COLLISION @ 7:5',
     ],
-    [
-      'an image without a release',
-      withLine('images: { prometheus: mirror/prometheus }'),
-      '8:23 E_IMAGE `mirror/prometheus` has neither a tag nor a digest, which means `latest`. | Write `mirror/prometheus:v3.13.7`.',
-    ],
+    ['an image without a release', withLine('images: { prometheus: mirror/prometheus }'), '8:23 E_IMAGE'],
     [
       'a path as the name of a file',
       withLine('monitoring: { host: 192.168.1.12, alertmanager_files: { /etc/a: /etc/b } }'),
-      '8:57 E_FILE_PLACE `/etc/a` is not the name of a file. | Write for example `slack-url`.',
+      '8:57 E_FILE_PLACE',
     ],
-  ])('refuses %s', (_what, text, message) => {
-    expect(diagnose(text)).toEqual([message]);
+  ])('refuses %s', (_what, text, expected) => {
+    expectDiagnostics(diagnose(text), [expected]);
   });
 
   const withConfig = (line: string): string =>

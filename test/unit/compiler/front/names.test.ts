@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { expectDiagnostics } from './expect-diagnostics.ts';
 import { compiled, meaningOf } from './reading.ts';
 
 const yaml = (master: string, ...hosts: string[]) =>
@@ -22,12 +23,8 @@ describe('machines with names', () => {
   });
 
   it('stand beside no addresses: the fewer ones are named, with what to write', () => {
-    expect(errors('db-1', 'db-1', 'db-2', '10.0.0.3')).toEqual([
-      '7:5 E_ADDRESS_NAME 10.0.0.3 is an address, but the other machines have host names.',
-    ]);
-    expect(errors('10.0.0.1', '10.0.0.1', '10.0.0.2', 'db-3')).toEqual([
-      '7:5 E_ADDRESS_NAME `db-3` is a host name, but the other machines have addresses.',
-    ]);
+    expectDiagnostics(errors('db-1', 'db-1', 'db-2', '10.0.0.3'), ['7:5 E_ADDRESS_NAME']);
+    expectDiagnostics(errors('10.0.0.1', '10.0.0.1', '10.0.0.2', 'db-3'), ['7:5 E_ADDRESS_NAME']);
   });
 
   it.each([

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { readCluster } from '#compiler/read.ts';
+import { expectDiagnostics } from './expect-diagnostics.ts';
 import { clusterOf } from './reading.ts';
 
 const text = (cluster: string, ...hosts: string[]): string =>
@@ -25,12 +26,10 @@ function beside(staging: readonly string[], production: readonly string[]): stri
 describe('two clusters of one repository', () => {
   it('may not have the same machine, also with other ports, and both are named', () => {
     const ports = '{ be_port: 19060, be_http_port: 18040, heartbeat_service_port: 19050, brpc_port: 18060 }';
-    expect(
+    expectDiagnostics(
       beside(['192.0.2.1', '192.0.2.2'], ['192.0.2.1', `{ address: 192.0.2.2, fe: none, ports: ${ports} }`]),
-    ).toEqual([
-      '6:5 E_MACHINE_SHARED 192.0.2.1 is a machine of two clusters: production (clusters/production/cluster.yaml) and staging (clusters/staging/cluster.yaml).',
-      '7:16 E_MACHINE_SHARED 192.0.2.2 is a machine of two clusters: production (clusters/production/cluster.yaml) and staging (clusters/staging/cluster.yaml).',
-    ]);
+      ['6:5 E_MACHINE_SHARED', '7:16 E_MACHINE_SHARED'],
+    );
   });
 
   it('may have the same private addresses in networks of their own', () => {

@@ -4,6 +4,7 @@ import { allocatePorts, type PortAnswer, type PortRequest } from '#compiler/port
 import { bePortNames, fePortNames } from '#compiler/ports/names.ts';
 import { readAllocations } from '#compiler/ports/previous.ts';
 import { diagnose, three, withHosts } from './diagnose.ts';
+import { expectDiagnostics } from './expect-diagnostics.ts';
 import { read } from './reading.ts';
 
 type Shape = readonly { readonly address: string; readonly fe: boolean; readonly count: number }[];
@@ -140,16 +141,12 @@ describe('the previous cluster.json', () => {
   it('never moves an allocated port: what collides with it is an error', () => {
     const previous = { hosts: [{ address: '192.168.1.12', be: [{ index: 0, ports: { brpc_port: 9061 } }] }] };
     const text = withHosts('192.168.1.10', '192.168.1.11', '{ address: 192.168.1.12, ports: { be_port: 9061 } }');
-    expect(diagnose(text, previous)).toEqual([
-      '7:48 E_PORT_COLLISION On 192.168.1.12, `be_port` of BE 0 is 9061, and so is `brpc_port` of BE 0, as allocated before. | Give one of them another port. @ 7:16',
-    ]);
+    expectDiagnostics(diagnose(text, previous), ['7:48 E_PORT_COLLISION @ 7:16']);
   });
 
   it('gives an allocated BE port no other place when an FE comes to want it', () => {
     const previous = { hosts: [{ address: '192.168.1.12', be: [{ index: 0, ports: { brpc_port: 9030 } }] }] };
-    expect(diagnose(three, previous)).toEqual([
-      '7:5 E_PORT_COLLISION On 192.168.1.12, `brpc_port` of BE 0 is 9030, as allocated before, and so is `query_port` of the FE, the default. | Give one of them another port: write `brpc_port` under `ports`. @ 7:5',
-    ]);
+    expectDiagnostics(diagnose(three, previous), ['7:5 E_PORT_COLLISION @ 7:5']);
   });
 
   it.each([

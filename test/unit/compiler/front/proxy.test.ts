@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { diagnose, withHost, withLine } from './diagnose.ts';
+import { expectDiagnostics } from './expect-diagnostics.ts';
 import { read } from './reading.ts';
 
 const proxiesOf = (text: string) => {
@@ -19,18 +20,14 @@ describe('clients', () => {
   });
 
   it.each([
-    [
-      'a machine that is no host',
-      withLine('clients: { hosts: [192.168.1.20] }'),
-      '8:20 E_CLIENTS_HOST `clients.hosts` is 192.168.1.20, which is not among the hosts. | Add `{ address: 192.168.1.20, fe: none, be: none }` to `hosts`, or write the address of one of them.',
-    ],
+    ['a machine that is no host', withLine('clients: { hosts: [192.168.1.20] }'), '8:20 E_CLIENTS_HOST'],
     [
       'the port that the FE has there',
       withLine('clients: { hosts: [192.168.1.12], port: 9030 }'),
-      '8:41 E_PORT_COLLISION On 192.168.1.12, `port` of `clients` is 9030, and so is `query_port` of the FE, the default. | Give one of them another port. @ 7:5',
+      '8:41 E_PORT_COLLISION @ 7:5',
     ],
-  ])('refuses %s', (_what, text, message) => {
-    expect(diagnose(text)).toEqual([message]);
+  ])('refuses %s', (_what, text, expected) => {
+    expectDiagnostics(diagnose(text), [expected]);
   });
 });
 
@@ -54,21 +51,16 @@ describe('clients.address', () => {
   });
 
   it.each([
-    ['db.internal', `E_CLIENTS_ADDRESS \`clients.address\` is db.internal, but keepalived moves no names. | ${free}`],
-    ['127.0.0.5', `E_CLIENTS_ADDRESS \`clients.address\` is 127.0.0.5, which no other machine can reach. | ${free}`],
-    [
-      '192.168.1.255',
-      `E_ADDRESS_RESERVED \`192.168.1.255\` is a broadcast address, not the address of a machine. | ${free}`,
-    ],
-    ['fd00::1', `E_CLIENTS_ADDRESS \`clients.address\` is fd00::1, which is no IPv4 address. | ${free}`],
-  ])('is not %s', (address, message) => {
-    expect(diagnose(withLine(line(`"${address}"`)))).toEqual([`8:21 ${message}`]);
+    ['db.internal', '8:21 E_CLIENTS_ADDRESS'],
+    ['127.0.0.5', '8:21 E_CLIENTS_ADDRESS'],
+    ['192.168.1.255', '8:21 E_ADDRESS_RESERVED'],
+    ['fd00::1', '8:21 E_CLIENTS_ADDRESS'],
+  ])('is not %s', (address, expected) => {
+    expectDiagnostics(diagnose(withLine(line(`"${address}"`))), [expected]);
   });
 
   it('needs two machines', () => {
-    expect(diagnose(withLine(line('192.168.1.100', '192.168.1.10')))).toEqual([
-      '8:21 E_CLIENTS_ADDRESS `clients.address` is 192.168.1.100, but it has no second machine to move to. | Add one to `clients.hosts`, or delete `address`.',
-    ]);
+    expectDiagnostics(diagnose(withLine(line('192.168.1.100', '192.168.1.10'))), ['8:21 E_CLIENTS_ADDRESS']);
   });
 
   it('has an image from `images.registry`, unless it has one of its own', () => {

@@ -91,11 +91,11 @@ describe('on a terminal', () => {
 
 describe('as annotations', () => {
   it('a diagnostic is a workflow command at its line', () => {
-    expect(renderAsAnnotations(diagnosticsOf(withHosts('192.168.1.10', '192.168.1.11', 'db-3')))).toBe(
-      '::error file=cluster.yaml,line=7,endLine=7,col=5,endColumn=9,title=Names and addresses in one cluster (E_ADDRESS_NAME)::' +
-        '`db-3` is a host name, but the other machines have addresses. ' +
-        'Write its IPv4 address here, and `ssh: { ssh_host: db-3 }` if it is reached by name.\n',
+    const annotations = renderAsAnnotations(diagnosticsOf(withHosts('192.168.1.10', '192.168.1.11', 'db-3')));
+    expect(annotations).toMatch(
+      /^::error file=cluster.yaml,line=7,endLine=7,col=5,endColumn=9,title=.*\(E_ADDRESS_NAME\)::/,
     );
+    expect(annotations).toMatchSnapshot();
   });
 
   it('no text of the file ends the command or begins another', () => {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { diagnose } from './diagnose.ts';
+import { expectDiagnostics } from './expect-diagnostics.ts';
 import { compiledQuietly } from './reading.ts';
 
 const volume =
@@ -32,8 +33,8 @@ it('a misspelt property beside the right one is to go', () => {
 });
 
 it('ports of BEs are refused, because compute nodes have their own', () => {
-  expect(diagnose(file(volume, 'defaults: { ports: { query_port: 9031, heartbeat_service_port: 9051 } }'))).toEqual([
-    '6:64 E_SHARED_DATA `heartbeat_service_port` is here a port of BEs, and a cluster with `shared_data` has compute nodes. | Write it under `cn.ports`.',
+  expectDiagnostics(diagnose(file(volume, 'defaults: { ports: { query_port: 9031, heartbeat_service_port: 9051 } }')), [
+    '6:64 E_SHARED_DATA',
   ]);
   const { clusterJson: cluster } = compiledQuietly(
     file(volume, 'defaults: { cn: { ports: { heartbeat_service_port: 9051 } } }'),
@@ -85,30 +86,15 @@ describe('a cluster on object storage', () => {
   });
 
   it.each([
-    [
-      's3://lake/a without a region',
-      '{ location: "s3://lake/a" }',
-      '4.1.8',
-      '5:26 E_SHARED_DATA The bucket has neither',
-    ],
+    ['s3://lake/a without a region', '{ location: "s3://lake/a" }', '4.1.8', '5:26 E_SHARED_DATA'],
     [
       's3://lake/a without keys',
       '{ location: "s3://lake/a", properties: { aws.s3.region: eu-central-1 } }',
       '4.1.8',
-      '5:26 E_SHARED_DATA Nothing says how the cluster logs in to the bucket.',
+      '5:26 E_SHARED_DATA',
     ],
-    [
-      'Data Lake Storage before 3.4.1',
-      '{ location: "adls2://a/b" }',
-      '3.4.0',
-      '5:26 E_SHARED_DATA StarRocks 3.4.0 cannot store data at `adls2://`: that came with 3.4.1.',
-    ],
-    [
-      'Google Cloud Storage before 3.5.1',
-      '{ location: "gs://a/b" }',
-      '3.4.10',
-      '5:26 E_SHARED_DATA StarRocks 3.4.10 cannot store data at `gs://`: that came with 3.5.1.',
-    ],
+    ['Data Lake Storage before 3.4.1', '{ location: "adls2://a/b" }', '3.4.0', '5:26 E_SHARED_DATA'],
+    ['Google Cloud Storage before 3.5.1', '{ location: "gs://a/b" }', '3.4.10', '5:26 E_SHARED_DATA'],
     [
       'a secret in git',
       '{ location: "hdfs://a/b", properties: { aws.s3.secret_key: geheim } }',
@@ -119,21 +105,20 @@ describe('a cluster on object storage', () => {
       'a volume that nobody can use',
       '{ location: "hdfs://a/b", properties: { enabled: false } }',
       '4.1.8',
-      '5:63 E_SHARED_DATA A cluster cannot use a storage volume that is not enabled.',
+      '5:63 E_SHARED_DATA',
     ],
     ['another protocol', '{ location: "ftp://a/b" }', '4.1.8', '5:26 E_FORMAT'],
-  ])('refuses %s', (_, shared, version, begin) => {
-    const said = diagnose(file(shared, '', version));
-    expect(said).toEqual([expect.stringContaining(begin)]);
+  ])('refuses %s', (_, shared, version, expected) => {
+    expectDiagnostics(diagnose(file(shared, '', version)), [expected]);
   });
 
   it.each([
-    ['BEs', 'defaults: { be: { mem_limit: 80% } }', 'A cluster with `shared_data` has compute nodes, not BEs.'],
-    ['a second description', 'defaults: { fe_conf: { aws_s3_path: lake/b } }', 'describes the storage a second time'],
-    ['replicas', 'default_replication_num: 3', 'on object storage StarRocks writes every tablet once'],
-    ['no compute node at all', 'defaults: { cn: none }', 'No host has a compute node'],
-  ])('refuses %s', (_, more, part) => {
-    expect(diagnose(file(volume, more))).toEqual([expect.stringContaining(part)]);
+    ['BEs', 'defaults: { be: { mem_limit: 80% } }', '6:17 E_SHARED_DATA'],
+    ['a second description', 'defaults: { fe_conf: { aws_s3_path: lake/b } }', '6:24 E_SHARED_DATA'],
+    ['replicas', 'default_replication_num: 3', '6:26 E_SHARED_DATA'],
+    ['no compute node at all', 'defaults: { cn: none }', '4:1 E_NO_BE'],
+  ])('refuses %s', (_, more, expected) => {
+    expectDiagnostics(diagnose(file(volume, more)), [expected]);
   });
 
   it('may say `be: none`, as people write who had BEs before', () => {
