@@ -1,7 +1,6 @@
 /** Compiles the cluster file into a folder. */
 import { watch } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { Command } from 'commander';
 import { type Compiled, compile } from '../compile.ts';
 import { renderAsAnnotations } from '../diagnostics/annotation.ts';
 import { plural } from '../diagnostics/counted.ts';
@@ -124,26 +123,20 @@ function watchCluster(options: CompileOptions): void {
   watch(dirname(resolve(options.cluster)), (_event, name) => {
     if (name !== basename(options.cluster)) return;
     clearTimeout(soon);
-    soon = setTimeout(() => finish(() => runCompile(options)), 50);
+    soon = setTimeout(() => {
+      process.exitCode = finish(() => runCompile(options));
+    }, 50);
   });
 }
 
 /** Compiles for a command that needs the files, and prints every mistake. */
-export const compileNow = (options: Pick<CompileOptions, 'cluster' | 'out'>): void =>
+export const compileNow = (options: Pick<CompileOptions, 'cluster' | 'out'>): number =>
   finish(() => runCompile({ ...options, brief: true }));
 
-export const compileCommand = (): Command =>
-  new Command('compile')
-    .description('cluster.yaml → generated/')
-    .option('--cluster <file>', 'the cluster file', 'cluster.yaml')
-    .option('--out <folder>', 'the compiled folder', 'generated')
-    .option('--check', 'write nothing; show what is stale, exit 2 when something is')
-    .option('--json', 'diagnostics as JSON')
-    .option('--watch', 'compile again whenever the cluster file is saved')
-    .action((options: CompileOptions) => {
-      finish(() => {
-        // Watch before the first compile, or a save during it would be lost.
-        if (options.watch === true) watchCluster(options);
-        return runCompile(options);
-      });
-    });
+/** Compiles once, and with `watch` again after each save. @returns the exit code of the first compile */
+export const compileOrWatch = (options: CompileOptions): number =>
+  finish(() => {
+    // Watch before the first compile, or a save during it would be lost.
+    if (options.watch === true) watchCluster(options);
+    return runCompile(options);
+  });

@@ -16,15 +16,15 @@ export function readOrRefuse(file: string, hint: string): Buffer {
 
 export const readClusterFile = (file: string): Buffer => readOrRefuse(file, 'Name another file with --cluster FILE.');
 
-/** Runs a command and sets the exit code. Prints refusals and disk errors as one line instead of throwing them. */
-export function finish(command: () => number): void {
+/** Runs a command and returns its exit code. Prints refusals and disk errors as one line instead of throwing them. */
+export function finish(command: () => number): number {
   try {
-    process.exitCode = command();
+    return command();
   } catch (error) {
     const { code, path, message } = error as NodeJS.ErrnoException;
     if (!(error instanceof Refusal) && code === undefined) throw error;
     const text = error instanceof Refusal ? message : `${path ?? 'The disk'}: ${code}. The old files are unchanged.`;
     process.stderr.write(`error: ${text}\n`);
-    process.exitCode = 1;
+    return 1;
   }
 }

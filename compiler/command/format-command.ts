@@ -2,7 +2,6 @@
 
 import { realpathSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { Command } from 'commander';
 import { readPrevious } from '../contract/read-previous.ts';
 import { type Formatted, format, type Step } from '../forms/format.ts';
 import { bothForms } from '../forms/told.ts';
@@ -61,9 +60,4 @@ function shown(steps: readonly Step[]): string[] {
   return all.length > lines.length ? [...lines, `… and ${all.length - lines.length} more`] : lines;
 }
 
-export const formatCommand = (): Command =>
-  new Command('format')
-    .description('write values of cluster.yaml in their clean form; comments and layout stay')
-    .option('--cluster <file>', 'the cluster file', 'cluster.yaml')
-    .option('--check', 'write nothing; show what would change, exit 2 when something would')
-    .action((options: FormatOptions) => finish(() => runFormat(options)));
+export const formatClusterFile = (options: FormatOptions): number => finish(() => runFormat(options));

@@ -2,7 +2,6 @@
 
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { Command } from 'commander';
 import { plural, someNames } from '../diagnostics/counted.ts';
 import { visible } from '../diagnostics/visible.ts';
 import { readKind } from '../forms/kinds.ts';
@@ -134,13 +133,4 @@ function unusedBeside(app: string, services: HostEnv['services']): string[] {
   return [`${dirname(app)}: not read: ${someNames(names, 8)}.`];
 }
 
-export const importFiles = (files: string[], options: ImportOptions): void => finish(() => runImport(files, options));
-
-export const importCommand = (): Command =>
-  new Command('import')
-    .description('hand-kept app.env files → cluster.yaml')
-    .argument('[files...]', 'app.env of each host; starrocks-fe.env and starrocks-be.env beside it give the ports')
-    .option('--version <release>', 'the StarRocks release that runs there, such as 4.1.8')
-    .option('--out <file>', 'where to write; - prints', 'cluster.yaml')
-    .option('--force', 'write over an existing file')
-    .action(importFiles);
+export const importFiles = (files: string[], options: ImportOptions): number => finish(() => runImport(files, options));

@@ -24,8 +24,10 @@ it('every page that a message names is in the repository of a cluster, with that
   // A text that is only the name of a file is no message. install/ writes pages, and its test follows their links.
   const named = [...sourcesWithoutComments()]
     .filter(([path]) => !path.includes('/install/'))
+    // The Markdown links of a command go into docs/commands.md, where links.test.ts follows them.
+    .map(([path, text]) => (path.includes('/commands/') ? text.replace(/\]\([^)]+\)/g, '') : text))
     .flatMap(
-      ([, text]) => text.match(/(?<=[ (])[\w./-]+\.md\b(#[\w-]+)?|(?<=["'`])[\w./-]+\.md\b(#[\w-]+)?(?=[ ,:])/g) ?? [],
+      text => text.match(/(?<=[ (])[\w./-]+\.md\b(#[\w-]+)?|(?<=["'`])[\w./-]+\.md\b(#[\w-]+)?(?=[ ,:])/g) ?? [],
     );
   const exists = (link: string): boolean => {
     const [path = '', heading] = link.split('#');

@@ -1,7 +1,7 @@
 /**
  * `npm run docs` writes what is made from data for people: the pages about keys and codes, the tables and statements of
- * other pages, the verbs of the workflow `repair` and of the Action, and the hover text of editors. Tests compare them. It
- * also tries the examples of keys: does an edit do what the schema says?
+ * other pages, the npm scripts of the commands, the verbs of the workflow `repair` and of the Action, and the hover text of
+ * editors. Tests compare them. It also tries the examples of keys: does an edit do what the schema says?
  */
 import { readFileSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
@@ -12,6 +12,7 @@ import { userStatements } from '#deploy/starrocks/rights.ts';
 import { misjudged } from '../unit/compiler/front/edits.ts';
 import { inputsTable, outputsTable } from './action-tables.ts';
 import { codePages } from './code-pages.ts';
+import { COMMAND_TABLES, SCRIPT_NAMES, scriptNamesText, withCommandScripts } from './command-scripts.ts';
 import { pagesTable, sampleComment } from './front-page.ts';
 import { withHoverText } from './hover-text.ts';
 import { keyPages } from './keys-table.ts';
@@ -46,6 +47,7 @@ export const schemaOf = (keys: string): string => `${JSON.stringify(editorSchema
 
 /** By the name in the comments around each: `<!-- verbs: … -->` and `<!-- /verbs -->`. */
 export const TABLES: Readonly<Record<string, () => string>> = {
+  ...COMMAND_TABLES,
   comment: sampleComment,
   pages: pagesTable,
   releases: releasesTable,
@@ -72,6 +74,8 @@ async function rewrite(path: string, change: (text: string) => string): Promise<
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  await rewrite('package.json', withCommandScripts);
+  await writeFile(SCRIPT_NAMES, scriptNamesText());
   await rewrite(REPAIR, withChoices);
   await rewrite(ACTION, withModes);
   for (const [path, text] of generatedPages()) await writeFile(path, text);

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Written } from '#compiler/import/write.ts';
-import { lookAt } from '#deploy/cli/look.ts';
+import { lookAt } from '#deploy/cli/commands/look.ts';
 import { clusterYaml } from '#deploy/look/cluster-yaml.ts';
 import type { LabHost } from '../lab/lab.ts';
 import type { Cluster } from './cluster.ts';

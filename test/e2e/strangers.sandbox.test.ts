@@ -2,7 +2,7 @@ import { cpSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs
 import { join } from 'node:path';
 import { createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type LookOptions, lookAt } from '#deploy/cli/look.ts';
+import { type LookOptions, lookAt } from '#deploy/cli/commands/look.ts';
 import { assess } from '#deploy/look/assessment.ts';
 import { type Drift, driftIssue, drifts } from '#deploy/report/drift-issue.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';

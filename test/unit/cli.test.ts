@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { VERB_NAMES } from '#deploy/verbs.ts';
+import { COMMANDS } from '#deploy/cli/command-list.ts';
 import { Project } from '../e2e/project.ts';
 import { program } from '../program.ts';
 import { keyPair } from '../sandbox/key-pair.ts';
@@ -91,33 +91,14 @@ describe('a person without a key', () => {
 });
 
 describe('--help', () => {
-  it('lists every mode of the engine, and what a terminal has besides', () => {
+  it('lists every command that is not hidden', () => {
     const { code, said } = command('--help');
     const listed = [...said.slice(said.indexOf('\nDescribe a cluster:')).matchAll(/^ {2}([a-z]+) /gm)].map(
       ([, name]) => name,
     );
-    expect([code, listed.toSorted()]).toEqual([
-      0,
-      [
-        ...VERB_NAMES,
-        'compile',
-        'destroy',
-        'doctor',
-        'exec',
-        'format',
-        'help',
-        'history',
-        'import',
-        'init',
-        'look',
-        'migrate',
-        'ports',
-        'review',
-        'sql',
-        'trust',
-        'update',
-      ].toSorted(),
-    ]);
+    const visible = COMMANDS.filter(({ group }) => group !== 'hidden').map(({ name }) => name);
+    expect([code, listed.toSorted()]).toEqual([0, [...visible, 'help'].toSorted()]);
+    expect(listed).not.toContain('release-files');
   });
 });
 

@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { Command } from 'commander';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { acceptClusterName, runForClusters } from '#deploy/cli/choose-clusters.ts';
+import { COMMANDS } from '#deploy/cli/command-list.ts';
 
 let folder: string;
 
@@ -51,7 +52,7 @@ async function run(...words: string[]): Promise<string[]> {
         process.exitCode = cluster.includes('staging') ? 2 : 0;
       });
   acceptClusterName(program);
-  process.exitCode = await runForClusters(program, words);
+  process.exitCode = await runForClusters(program, COMMANDS, words);
   return seen;
 }
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { summary } from '#deploy/cli/exec.ts';
+import { summary } from '#deploy/cli/commands/exec.ts';
 import { problem } from '#deploy/error.ts';
 
 const gone = (host: string) =>

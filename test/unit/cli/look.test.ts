@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { nodesWithoutFe } from '#deploy/cli/look.ts';
+import { nodesWithoutFe } from '#deploy/cli/commands/look.ts';
 
 const node = (kind: 'fe' | 'be', env: Record<string, string>, name: string | null) => ({
   ...{ kind, env },

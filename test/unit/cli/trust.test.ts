@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { trust } from '#deploy/cli/trust.ts';
+import { trust } from '#deploy/cli/commands/trust.ts';
 import { Project } from '../../e2e/project.ts';
 import { describeWithSshd, Sshds } from '../ssh/sshd.ts';
 

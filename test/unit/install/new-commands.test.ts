@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { withNewCommands } from '#deploy/install/new-commands.ts';
-import { COMMANDS } from '#deploy/install/own-files.ts';
+import { NPM_SCRIPTS } from '#deploy/install/own-files.ts';
 import { planUpdate } from '#deploy/install/update-plan.ts';
 
 const release = { version: '1.0.0', changelog: '', action: {}, workflows: {} };
-const { backup, ...earlier } = COMMANDS;
+const { backup, ...earlier } = NPM_SCRIPTS;
 
 const written = (manifest: string | null): string | undefined =>
   planUpdate(release, withNewCommands(release, manifest), new Map(), true).write.get('package.json');
@@ -16,7 +16,7 @@ it('an update adds the commands that are missing, and keeps all that the owner w
 });
 
 it.each([
-  ['has all commands', JSON.stringify({ scripts: COMMANDS })],
+  ['has all commands', JSON.stringify({ scripts: NPM_SCRIPTS })],
   ['has none of them', JSON.stringify({ scripts: { compile: 'tsc' } })],
   ['is no JSON', '{ "scripts":'],
   ['is missing', null],

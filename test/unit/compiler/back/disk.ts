@@ -14,12 +14,17 @@ export interface Outcome {
 
 const PROGRAM = `
   import { Command } from 'commander';
-  import { tolerateClosedPipe } from './closed-pipe.ts';
-  import { compileCommand } from './compile-command.ts';
-  import { formatCommand } from './format-command.ts';
-  import { importCommand } from './import-command.ts';
+  import { tolerateClosedPipe } from '#compiler/command/closed-pipe.ts';
+  import { addCommand } from '#deploy/cli/command.ts';
+  import { COMPILE_COMMAND } from '#deploy/cli/commands/compile.ts';
+  import { FORMAT_COMMAND } from '#deploy/cli/commands/format.ts';
+  import { IMPORT_COMMAND } from '#deploy/cli/commands/import.ts';
   tolerateClosedPipe();
-  new Command().addCommand(compileCommand(), { isDefault: true }).addCommand(formatCommand()).addCommand(importCommand()).parse();
+  const program = new Command();
+  for (const definition of [COMPILE_COMMAND, FORMAT_COMMAND, IMPORT_COMMAND]) addCommand(program, definition);
+  const words = process.argv.slice(2);
+  const namesCommand = program.commands.some(command => command.name() === words[0]);
+  program.parseAsync(namesCommand ? words : ['compile', ...words], { from: 'user' });
 `;
 
 /** Bundled once per test file: from source, each of many runs would take a second. */
@@ -27,12 +32,13 @@ export function bundledCompiler(): { readonly path: string; readonly remove: () 
   const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-compiler-'));
   const path = join(folder, 'main.cjs');
   buildSync({
-    stdin: { contents: PROGRAM, resolveDir: 'compiler/command' },
+    stdin: { contents: PROGRAM, resolveDir: '.' },
     outfile: path,
     bundle: true,
     platform: 'node',
     format: 'cjs',
     loader: { '.sh': 'text', '.lua': 'text' },
+    external: ['*.node', 'cpu-features'],
     logLevel: 'error',
   });
   return { path, remove: () => rmSync(folder, { recursive: true }) };

@@ -12,9 +12,15 @@ import { KNOWN_HOSTS } from '../repository/known-hosts-file.ts';
 import { checkDistinct, checkFolderName, repositoryClusters } from '../repository/repository-clusters.ts';
 import { addHostKeys } from './add-host-keys.ts';
 import { mayWrite } from './ask.ts';
-import type { InitOptions } from './init.ts';
-import { newCluster } from './new-cluster.ts';
+import { type NewClusterOptions, newCluster } from './new-cluster.ts';
 import { colourOfTerminal } from './terminal-options.ts';
+
+export interface InitOptions extends NewClusterOptions {
+  /** Name of a cluster to add to an existing repository. */
+  readonly cluster?: string;
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+}
 
 /**
  * Adds a cluster to a repository that has the program already: writes its cluster file, and nothing else.

@@ -5,13 +5,7 @@ import { type ClusterPlace, placeOf, standsIn } from '#compiler/command/find-clu
 import { DeployError } from '../error.ts';
 import { KNOWN_HOSTS } from '../repository/known-hosts-file.ts';
 import { checkFolderName, clusterNamed, namesOf, repositoryClusters } from '../repository/repository-clusters.ts';
-import { VERB_NAMES, VERBS } from '../verbs.ts';
-
-/** These commands change no machine. Without a choice, they run once for each cluster. */
-const VISITS_ALL: ReadonlySet<string> = new Set([
-  ...['compile', 'format', 'history', 'doctor', 'review', 'look'],
-  ...VERB_NAMES.filter(verb => VERBS[verb].kind !== 'change'),
-]);
+import type { CommandDefinition } from './command.ts';
 
 /** Options that make sense for a single cluster only: the JSON of several would not be JSON, and no log ends. */
 const FOR_ONE: ReadonlySet<string> = new Set(['json', 'hosts', 'service', 'follow']);
@@ -42,7 +36,11 @@ export function acceptClusterName(program: Command): void {
  * @returns the exit code: 1 if any run failed, else 2 if any found a difference
  * @throws DeployError E_SEVERAL_CLUSTERS, E_UNKNOWN_CLUSTER
  */
-export async function runForClusters(program: Command, words: readonly string[]): Promise<number> {
+export async function runForClusters(
+  program: Command,
+  definitions: readonly CommandDefinition[],
+  words: readonly string[],
+): Promise<number> {
   const runs = { all: null as readonly Files[] | null, begun: 0, stopped: false };
   const stop = (): void => {
     runs.stopped = true;
@@ -50,7 +48,7 @@ export async function runForClusters(program: Command, words: readonly string[])
     if (process.listenerCount('SIGINT') === 1) process.exit(130);
   };
   program.hook('preAction', (_, command) => {
-    runs.all ??= chosen(command);
+    runs.all ??= chosenClusters(command, definitions.find(({ name }) => name === command.name())?.clusters);
     const files = runs.all[runs.begun++];
     if (files === undefined) return;
     if (runs.all.length > 1) {
@@ -73,25 +71,26 @@ export async function runForClusters(program: Command, words: readonly string[])
 }
 
 /** Returns the files of the chosen clusters; [] if the command's own options and defaults decide. */
-function chosen(command: Command): Files[] {
+function chosenClusters(command: Command, clusters: CommandDefinition['clusters']): Files[] {
   if (!namesCluster(command)) return [];
   const name: string | undefined = command.opts()['clusterName'];
   const typed = command.options.filter(option => command.getOptionValueSource(option.attributeName()) === 'cli');
   const files = typed.some(namesFiles);
   const isElsewhere =
     typed.some(option => option.attributeName() === 'address') ||
-    (command.name() === 'look' && command.args.length > 0);
+    (command.registeredArguments[0]?.name() === 'address' && command.args.length > 0);
   if (name === undefined && (files || isElsewhere)) return [];
   const here = standsIn(whereYouAre());
   const top = here?.top ?? resolve('.');
   const all = repositoryClusters(top);
-  if (name !== undefined) return [filesOf(top, named(name, all, command, top))];
+  if (name !== undefined)
+    return [filesOf(top, clusters === 'new' ? existingOrNew(name, all, top) : clusterNamed(name, all))];
   const own = all.filter(({ folder }) => here !== null && folder === here.folder);
   const meant = own.length > 0 ? own : all;
   // The only cluster is not the one to write over when another one is imported.
-  if (command.name() === 'import' && own.length === 0 && all.length < 2) return [];
+  if (clusters === 'new' && own.length === 0 && all.length < 2) return [];
   const one = typed.find(option => FOR_ONE.has(option.attributeName()));
-  if (meant.length > 1 && (one !== undefined || !VISITS_ALL.has(command.name())))
+  if (meant.length > 1 && (one !== undefined || clusters !== 'each'))
     throw new DeployError({
       code: 'E_SEVERAL_CLUSTERS',
       message: `This repository has several clusters, and \`${command.name()}${one === undefined ? '' : ` ${one.long}`}\` is for one of them. Nothing was done.`,
@@ -106,9 +105,8 @@ function whereYouAre(): string {
   return script === undefined || started === undefined ? process.cwd() : started;
 }
 
-/** An import writes the cluster file, so it may name a cluster that does not exist yet. */
-function named(name: string, all: readonly ClusterPlace[], command: Command, top: string): ClusterPlace {
-  if (command.name() !== 'import' || all.some(cluster => cluster.name === name)) return clusterNamed(name, all);
+function existingOrNew(name: string, all: readonly ClusterPlace[], top: string): ClusterPlace {
+  if (all.some(cluster => cluster.name === name)) return clusterNamed(name, all);
   checkFolderName(name);
   return placeOf(top, name);
 }

@@ -1,4 +1,3 @@
-import { mysqlCommand } from '#compiler/emit/mysql-command.ts';
 import { json } from '../report/json.ts';
 import { questionOf } from '../report/question.ts';
 import type { RunReport } from '../report/run-report.ts';
@@ -6,63 +5,60 @@ import { screen } from '../report/screen.ts';
 import { terminal } from '../report/terminal.ts';
 import { hasChanges, isUnreached, wouldDoTheRest } from '../report/verdict.ts';
 import { wrapped } from '../report/wrapped.ts';
-import { readDesired } from '../repository/desired.ts';
 import { approvalText } from '../run/approval-text.ts';
 import { reasonOf } from '../run/start.ts';
 import { VERBS, type Verb } from '../verbs.ts';
-import { movingAddress } from '../world/moving-address.ts';
 import { ask, askYesNo, canAsk } from './ask.ts';
-import { commitPlanned, prepareCheckout, preparePlanned } from './on-the-way.ts';
 import { colourOfTerminal, exitCode, inputOf, reportInTerminal, type TerminalOptions } from './terminal-options.ts';
 
+/** Steps that a command adds to its run. */
+interface RunHooks {
+  /** Returns the plan that the person is asked about; default: a dry run. */
+  readonly plan?: (options: TerminalOptions) => Promise<RunReport>;
+  /** Follows the printed report of a run that has exit code 0. Left out with `--json`. */
+  readonly afterSuccess?: (options: TerminalOptions) => Promise<void>;
+}
+
 /** @returns the exit code: 0 converged, 1 failed, 2 differs */
-export const runInTerminal = async (mode: Verb, options: TerminalOptions): Promise<number> =>
-  exitCode(await lastReportInTerminal(mode, options));
+export const runInTerminal = async (mode: Verb, options: TerminalOptions, hooks: RunHooks = {}): Promise<number> =>
+  exitCode(await lastReportInTerminal(mode, options, hooks));
 
 /** Shows what the verb would do, asks, does it, and prints the result. */
-export async function lastReportInTerminal(mode: Verb, given: TerminalOptions): Promise<RunReport> {
+export async function lastReportInTerminal(
+  mode: Verb,
+  given: TerminalOptions,
+  hooks: RunHooks = {},
+): Promise<RunReport> {
   const options = await withReason(mode, given);
-  const say = (report: RunReport) => process.stdout.write(options.json === true ? json(report) : text(report, options));
-  if (mode === 'unlock' && !options.reason?.trim()) return whoLocks(options, say);
   for (;;) {
-    const { shown, given: isGiven } = await consent(mode, options);
+    const { shown, given: isGiven } = await consent(mode, options, hooks);
     if (!isGiven) {
       // It was shown as text already.
-      if (options.json === true) say(shown);
+      if (options.json === true) printReport(shown, options);
       return shown;
     }
     const report = await reportInTerminal(mode, options, approvalOf(shown));
     // More became necessary than the plan could show: that is shown, and asked, as well.
     const more = shown !== null && report.problems.some(({ code }) => code === 'E_NOT_APPROVED');
-    if (!more || options.json !== true) say(report);
+    if (!more || options.json !== true) printReport(report, options);
     if (!more) {
-      if (mode === 'deploy' && options.json !== true && exitCode(report) === 0) await sayWhereToConnect(options);
+      if (options.json !== true && exitCode(report) === 0) await hooks.afterSuccess?.(options);
       return report;
     }
   }
 }
 
-/** Asks for the reason that the record of the run keeps. `unlock` without one only looks. */
+export function printReport(report: RunReport, options: TerminalOptions): void {
+  process.stdout.write(options.json === true ? json(report) : text(report, options));
+}
+
+/** Asks for the reason that the record of the run keeps. */
 async function withReason(mode: Verb, options: TerminalOptions): Promise<TerminalOptions> {
   const { reason = '', dryRun, yes } = options;
-  const isMissing = VERBS[mode].needsReason === true && mode !== 'unlock' && reason.trim() === '';
+  const isMissing = VERBS[mode].needsReason === true && reason.trim() === '';
   if (!isMissing || dryRun === true || yes === true || !canAsk()) return options;
   const typed = await ask('Why? The record of the run keeps the reason: ', '--reason TEXT');
   return typed ? { ...options, reason: typed } : options;
-}
-
-async function sayWhereToConnect({ generated }: TerminalOptions): Promise<void> {
-  const { cluster } = await readDesired(generated);
-  process.stdout.write(`To connect: ${mysqlCommand(cluster, movingAddress(cluster.hosts))}\n`);
-}
-
-/** Without a reason, unlock only looks. */
-async function whoLocks(options: TerminalOptions, say: (report: RunReport) => void): Promise<RunReport> {
-  const report = await reportInTerminal('unlock', { ...options, dryRun: true });
-  say(report);
-  if (report.outcome === 'differs')
-    process.stderr.write('To free the locks of a run that is gone: npm run repair -- unlock --reason TEXT\n');
-  return report;
 }
 
 /** A file or another program gets everything, because nobody could ask for the rest later. */
@@ -81,13 +77,13 @@ type Consent =
   | { readonly given: false; readonly shown: RunReport };
 
 /** Without a terminal nobody is asked: scripts go on as they are. */
-async function consent(mode: Verb, options: TerminalOptions): Promise<Consent> {
+async function consent(mode: Verb, options: TerminalOptions, { plan }: RunHooks): Promise<Consent> {
   if (VERBS[mode].question === undefined || options.dryRun === true || options.yes === true || !canAsk())
     return { given: true, shown: null };
   // A missing reason is no news for after the question.
   reasonOf(await inputOf(mode, options), process.env);
-  const shown = mode === 'deploy' ? await planned(options) : await reportInTerminal(mode, { ...options, dryRun: true });
-  const refused = isRefused(shown);
+  const shown = await (plan?.(options) ?? reportInTerminal(mode, { ...options, dryRun: true }));
+  const refused = isPlanRefused(shown);
   // Where nothing is to be done now, the run itself proves that all else is as declared.
   if (!refused && shown.waves.length === 0 && !hasChanges(shown)) return { given: true, shown };
   (options.json === true ? process.stderr : process.stdout).write(text(shown, options));
@@ -97,18 +93,8 @@ async function consent(mode: Verb, options: TerminalOptions): Promise<Consent> {
   return { given: false, shown };
 }
 
-/** Does or offers what a deploy lacks on its way, and returns its plan. */
-async function planned(options: TerminalOptions): Promise<RunReport> {
-  await prepareCheckout(options);
-  const plan = () => reportInTerminal('deploy', { ...options, dryRun: true });
-  const first = await plan();
-  const shown = (await preparePlanned(options, first)) ? await plan() : first;
-  if (shown.waves.length === 0 || isRefused(shown)) return shown;
-  const isCommitted = await commitPlanned(options, `${shown.cluster}: ${shown.headline ?? 'deploy'}`);
-  return { ...shown, uncommitted: !isCommitted && shown.uncommitted === true };
-}
-
-const isRefused = (shown: RunReport): boolean => !wouldDoTheRest(shown) && !shown.problems.every(isUnreached);
+export const isPlanRefused = (shown: RunReport): boolean =>
+  !wouldDoTheRest(shown) && !shown.problems.every(isUnreached);
 
 /** A run may do what was shown, and nothing else. */
 const approvalOf = (shown: RunReport | null): string =>

@@ -1,7 +1,7 @@
 /** The changes that `migrate` makes to the files of a repository that was made from the template. */
 import { dirname, join } from 'node:path/posix';
 import { jsonOf, usesOf } from './code-uses.ts';
-import { COMMANDS } from './own-files.ts';
+import { NPM_SCRIPTS } from './own-files.ts';
 import { ownManifest, ownScripts, PACKAGES } from './own-manifest.ts';
 import { PROGRAM } from './program-files.ts';
 import type { Files } from './release.ts';
@@ -36,14 +36,14 @@ export interface MigrationInput {
 /** Plans a migration in which everything stays that a person has written or changed. */
 export function planMigration({ there, template, wanted, action, deleted }: MigrationInput): Migration {
   const manifest = jsonOf(there, 'package.json');
-  const scripts = ownScripts(manifest, template.manifests, COMMANDS);
+  const scripts = ownScripts(manifest, template.manifests, NPM_SCRIPTS);
   const workflows = [...there].filter(([path, text]) => isWorkflow(path) && !template.isIts(path, text));
   const commands = [...Object.values(scripts), ...workflows.flatMap(([, text]) => startedByNpx(text))];
   const uses = usesOf(there, path => !template.hasPath(path), commands);
   const next = ownManifest({
     there: manifest,
     released: template.manifests,
-    commands: COMMANDS,
+    commands: NPM_SCRIPTS,
     uses: uses.package,
     hasCode: uses.hasCode,
   });

@@ -1,4 +1,4 @@
-import { COMMANDS } from './own-files.ts';
+import { NPM_SCRIPTS } from './own-files.ts';
 import type { Release } from './release.ts';
 
 export const MANIFEST = 'package.json';
@@ -11,7 +11,7 @@ export const MANIFEST = 'package.json';
 export function withNewCommands(release: Release, manifest: string | null): Release {
   const there = parsed(manifest);
   const scripts = there?.scripts ?? {};
-  const commands = Object.entries(COMMANDS);
+  const commands = Object.entries(NPM_SCRIPTS);
   const missing = commands.filter(([name]) => !Object.hasOwn(scripts, name));
   // A file without any of our commands is its owner's altogether.
   if (missing.length === 0 || !commands.some(([name, text]) => scripts[name] === text)) return release;

@@ -4,6 +4,7 @@ import { markdown } from '#compiler/emit/escape.ts';
 import { DOCS, INDEX } from './manual.ts';
 import { PROGRAM, SCHEMA } from './program-files.ts';
 import type { Files } from './release.ts';
+import scriptNames from './script-names.json' with { type: 'json' };
 
 export interface NewCluster {
   readonly name: string;
@@ -32,21 +33,21 @@ export function clusterYaml({ name, hosts, version, ssh, deploy_dir }: NewCluste
   return `${schemaComment(SCHEMA)}\n${text}`;
 }
 
-/** Commands that `npm run` starts in the repository, without any package to install. */
-export const COMMANDS: Readonly<Record<string, string>> = Object.fromEntries([
-  ...[
-    ...['compile', 'format', 'import', 'trust', 'ports', 'doctor', 'plan', 'deploy', 'status', 'drift', 'history'],
-    ...['backup', 'restore', 'password', 'look', 'sql', 'exec', 'logs', 'review', 'update'],
-  ].map(command => [command, `node ${PROGRAM} ${command}`]),
-  ['repair', `node ${PROGRAM}`],
-]);
+/** Returns the `scripts` of a package.json that start the commands. @param program the shell words that start it */
+export const commandScripts = (program: string, names: readonly string[]): Readonly<Record<string, string>> => ({
+  ...Object.fromEntries(names.map(name => [name, `${program} ${name}`])),
+  repair: program,
+});
+
+/** The scripts in the repository of a cluster, which need no package. `npm run docs` writes their names. */
+export const NPM_SCRIPTS = commandScripts(`node ${PROGRAM}`, scriptNames);
 
 const json = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`;
 
 export const ownFiles = (cluster: string): Files =>
   new Map([
     ['README.md', readme(cluster)],
-    ['package.json', json({ private: true, engines: { node: '>=20.19' }, scripts: COMMANDS })],
+    ['package.json', json({ private: true, engines: { node: '>=20.19' }, scripts: NPM_SCRIPTS })],
     ['.gitattributes', `* text=auto eol=lf\n${PROGRAM} -diff linguist-generated=true\n`],
   ]);
 

@@ -2,22 +2,42 @@ import { dirname, resolve } from 'node:path';
 import { $ } from 'zx/core';
 import { standsIn } from '#compiler/command/find-clusters.ts';
 import { plural } from '#compiler/diagnostics/counted.ts';
-import { type Checked, checked } from '../diagnose/checks.ts';
-import { hostOf, repositoryOf } from '../github/server.ts';
-import { checksScreen } from '../report/checks-screen.ts';
-import { allWell, checkLines, checksSummary, type Told } from '../report/checks-text.ts';
-import { hostsOf } from '../report/preparation-text.ts';
-import { wrapped } from '../report/wrapped.ts';
-import { readDesired } from '../repository/desired.ts';
-import { dataFolders } from '../review/data-folders.ts';
-import { type Examination, Examiner } from '../run/examine.ts';
-import { prepareWithoutSql } from '../run/start.ts';
-import { checkGitHub, gitHubSteps } from './at-github.ts';
-import { checkout, NEEDED } from './checkout.ts';
-import { lackingIn, prepareMachines } from './prepare-machines.ts';
-import { colourOfTerminal, inputOf, type TerminalOptions } from './terminal-options.ts';
+import { type Checked, checked } from '../../diagnose/checks.ts';
+import { hostOf, repositoryOf } from '../../github/server.ts';
+import { checksScreen } from '../../report/checks-screen.ts';
+import { allWell, checkLines, checksSummary, type Told } from '../../report/checks-text.ts';
+import { hostsOf } from '../../report/preparation-text.ts';
+import { wrapped } from '../../report/wrapped.ts';
+import { readDesired } from '../../repository/desired.ts';
+import { dataFolders } from '../../review/data-folders.ts';
+import { type Examination, Examiner } from '../../run/examine.ts';
+import { prepareWithoutSql } from '../../run/start.ts';
+import { checkGitHub, gitHubSteps } from '../at-github.ts';
+import { checkout, NEEDED } from '../checkout.ts';
+import type { CommandDefinition } from '../command.ts';
+import { withReportOptions } from '../options.ts';
+import { lackingIn, prepareMachines } from '../prepare-machines.ts';
+import { colourOfTerminal, inputOf, type TerminalOptions } from '../terminal-options.ts';
 
-export interface DoctorOptions extends TerminalOptions {
+export const DOCTOR_COMMAND: CommandDefinition = {
+  name: 'doctor',
+  summary: 'what is missing for the first deploy, and the command that fixes it',
+  group: 'deploy',
+  npmScript: [
+    {
+      does: 'lists what the first deploy still needs; `-- --fix` [prepares the machines](prepare-machines.md), and `-- --github` checks the [settings on GitHub](github.md#set-up-github)',
+    },
+  ],
+  clusters: 'each',
+  options: command =>
+    withReportOptions(command)
+      .option('--fix', 'prepare the machines: Docker, settings, clock; lists everything, and asks once')
+      .option('--yes', 'do not ask, because you agree to what --fix lists')
+      .option('--github', 'only the settings on GitHub that the workflows need, and the commands that make them'),
+  run: doctor,
+};
+
+interface DoctorOptions extends TerminalOptions {
   /** Give the machines what they lack, after one question. */
   readonly fix?: boolean;
   /** Only look at the settings on GitHub, and show how they are made. */
@@ -32,7 +52,7 @@ const exitCode = (all: readonly Checked[]): number => (all.some(({ level }) => l
  * Looks at a fresh checkout and its machines and says what is missing for the first deploy.
  * @returns 0 nothing missing, 2 something to fix, 1 it could not look
  */
-export async function doctor(options: DoctorOptions): Promise<number> {
+async function doctor(options: DoctorOptions): Promise<number> {
   if (options.github === true) return atGitHub(options);
   const here = await checkout(options);
   const blocked = here.some(one => one.level === 'fail' && NEEDED.has(one.check));

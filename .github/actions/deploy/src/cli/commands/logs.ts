@@ -1,21 +1,43 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { DeployError } from '../error.ts';
-import { json } from '../report/json.ts';
-import { problemText } from '../report/problem-text.ts';
-import { verdict } from '../report/verdict.ts';
-import { visible, visibleLine } from '../safe-text/visible.ts';
-import { type FollowOptions, followLogs } from './follow-logs.ts';
-import { exitCode, reportInTerminal, type TerminalOptions } from './terminal-options.ts';
+import { Option } from 'commander';
+import { DeployError } from '../../error.ts';
+import { json } from '../../report/json.ts';
+import { problemText } from '../../report/problem-text.ts';
+import { verdict } from '../../report/verdict.ts';
+import { visible, visibleLine } from '../../safe-text/visible.ts';
+import { type FollowOptions, followLogs } from '../follow-logs.ts';
+import { ADDRESS_HELP, nonEmptyValue, withAddressLoginOptions, withReportOptions } from '../options.ts';
+import { exitCode, reportInTerminal, type TerminalOptions } from '../terminal-options.ts';
+import { verbCommand } from '../verb-command.ts';
 
-export interface LogsOptions extends TerminalOptions, FollowOptions {
+export const LOGS_COMMAND = verbCommand('logs', {
+  group: 'look',
+  npmScript: [
+    {
+      does: 'shows the last lines of all logs; `-- --follow` prints new ones until Ctrl-C, and `--grep TEXT` filters them',
+    },
+  ],
+  options: command =>
+    withAddressLoginOptions(
+      withReportOptions(command)
+        .option('--service <name>', 'only this service', nonEmptyValue)
+        .option('--out <folder>', 'write them there instead of printing them')
+        .option('--grep <text>', 'only lines with this text, in upper or lower case', nonEmptyValue)
+        .addOption(new Option('--follow', 'print new lines until Ctrl-C').conflicts(['out', 'json']))
+        .addOption(new Option('--address <address>', `follow those of ${ADDRESS_HELP}`).conflicts(['out', 'json'])),
+    ),
+  run: logs,
+});
+
+interface LogsOptions extends TerminalOptions, FollowOptions {
   readonly generated: string;
   readonly out?: string;
   readonly follow?: boolean;
 }
 
 /** The last lines of the logs of chosen hosts, or the next ones, secrets redacted. */
-export async function logs(options: LogsOptions): Promise<number> {
+async function logs(options: LogsOptions): Promise<number> {
   // Without cluster.yaml, only the running nodes say where their logs are.
   if (options.follow === true || options.address !== undefined) return followLogs(options);
   const wanted = options.grep?.toLowerCase() ?? '';

@@ -1,19 +1,38 @@
 import { buffer } from 'node:stream/consumers';
-import { readDesired } from '../repository/desired.ts';
-import { dial } from '../ssh/dial.ts';
-import type { Reach } from '../ssh/reach.ts';
-import { type FeWays, LeaderSession } from '../starrocks/leader-session.ts';
-import type { TypedStatement } from '../starrocks/split-statements.ts';
-import { ROOT } from '../world/place.ts';
-import { feAddress } from './fe-address.ts';
-import { say } from './say.ts';
-import { feWays, ownReach, type SiteOptions } from './site.ts';
-import { runStatement, said } from './sql-output.ts';
-import { prompt } from './sql-prompt.ts';
-import { statementsOfScript } from './sql-script.ts';
-import { withPassword } from './starrocks-login.ts';
+import { readDesired } from '../../repository/desired.ts';
+import { dial } from '../../ssh/dial.ts';
+import type { Reach } from '../../ssh/reach.ts';
+import { type FeWays, LeaderSession } from '../../starrocks/leader-session.ts';
+import type { TypedStatement } from '../../starrocks/split-statements.ts';
+import { ROOT } from '../../world/place.ts';
+import type { CommandDefinition } from '../command.ts';
+import { feAddress } from '../fe-address.ts';
+import { ADDRESS_HELP, OPTION, USER_HELP } from '../options.ts';
+import { say } from '../say.ts';
+import { feWays, ownReach, type SiteOptions } from '../site.ts';
+import { runStatement, said } from '../sql-output.ts';
+import { prompt } from '../sql-prompt.ts';
+import { statementsOfScript } from '../sql-script.ts';
+import { withPassword } from '../starrocks-login.ts';
 
-export interface SqlOptions extends SiteOptions {
+export const SQL_COMMAND: CommandDefinition = {
+  name: 'sql',
+  summary: 'a prompt on the leader, or statements from the command line or standard input',
+  group: 'look',
+  npmScript: [{ does: 'opens a [SQL prompt](#run-sql) on the leader' }],
+  options: command =>
+    command
+      .argument('[statement...]', 'statements, separated by semicolons')
+      .option('--json', 'rows as JSON: an array for each statement; otherwise tabs separate the values')
+      .option(...OPTION.generated)
+      .option(...OPTION.knownHosts)
+      .option(...OPTION.identity)
+      .option('--address <address>', `${ADDRESS_HELP}; without SSH`)
+      .option('--user <name>', USER_HELP),
+  run: sql,
+};
+
+interface SqlOptions extends SiteOptions {
   readonly json?: boolean;
 }
 
@@ -29,7 +48,7 @@ const LIMIT_MS = 10_000;
  * @returns the exit code: 1 if a statement failed, and no later one ran
  * @throws DeployError E_SQL_SCRIPT before anything is sent
  */
-export async function sql(words: readonly string[], options: SqlOptions): Promise<number> {
+async function sql(words: readonly string[], options: SqlOptions): Promise<number> {
   const isPrompt = words.length === 0 && process.stdin.isTTY === true;
   const script = isPrompt ? [] : statementsOfScript(words.length > 0 ? words.join(' ') : await buffer(process.stdin));
   const site = await siteOf(options);

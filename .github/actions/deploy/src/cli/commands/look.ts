@@ -1,19 +1,47 @@
+import { Option } from 'commander';
 import { capital } from '#compiler/diagnostics/capital.ts';
 import { plural } from '#compiler/diagnostics/counted.ts';
-import { DeployError } from '../error.ts';
-import { type Assessment, assess } from '../look/assessment.ts';
-import { page } from '../look/page.ts';
-import { inventoryMachines } from '../machine/inventory-machines.ts';
-import type { MachinesSeen, RunningNode } from '../machine/machine-seen.ts';
-import type { KnownHosts } from '../ssh/known-hosts.ts';
-import type { ClusterSeen } from '../starrocks/cluster-seen.ts';
-import { LIMITS, surveyCluster } from '../starrocks/survey.ts';
-import { unknown } from '../world/world.ts';
-import { feAddress } from './fe-address.ts';
-import { ownKeys } from './own-keys.ts';
-import { ownKnownHosts } from './own-known-hosts.ts';
-import { withPassword } from './starrocks-login.ts';
-import { colourOfTerminal } from './terminal-options.ts';
+import { DeployError } from '../../error.ts';
+import { type Assessment, assess } from '../../look/assessment.ts';
+import { page } from '../../look/page.ts';
+import { inventoryMachines } from '../../machine/inventory-machines.ts';
+import type { MachinesSeen, RunningNode } from '../../machine/machine-seen.ts';
+import type { KnownHosts } from '../../ssh/known-hosts.ts';
+import type { ClusterSeen } from '../../starrocks/cluster-seen.ts';
+import { LIMITS, surveyCluster } from '../../starrocks/survey.ts';
+import { unknown } from '../../world/world.ts';
+import type { CommandDefinition } from '../command.ts';
+import { feAddress } from '../fe-address.ts';
+import { withLookOptions } from '../options.ts';
+import { ownKeys } from '../own-keys.ts';
+import { ownKnownHosts } from '../own-known-hosts.ts';
+import { runInTerminal } from '../run-in-terminal.ts';
+import { withPassword } from '../starrocks-login.ts';
+import { colourOfTerminal, type TerminalOptions } from '../terminal-options.ts';
+
+export const LOOK_COMMAND: CommandDefinition = {
+  name: 'look',
+  summary: 'one page about any StarRocks cluster, also one that somebody made by hand; changes nothing',
+  group: 'look',
+  npmScript: [
+    {
+      args: 'ADDRESS',
+      does: 'describes any StarRocks cluster on one page, even one that is not in git: its health, which machine may fail, what differs between the nodes, and what the next release needs. It changes nothing',
+    },
+  ],
+  clusters: 'each',
+  options: command =>
+    withLookOptions(command)
+      .argument(
+        '[address]',
+        'an FE: ADDRESS, or ADDRESS:QUERY_PORT; default: the cluster of cluster.yaml, as `status` shows it',
+      )
+      .option('--json', 'the same as JSON')
+      .addOption(new Option('--generated <folder>').default('generated').hideHelp())
+      .addOption(new Option('--cluster <file>').default('cluster.yaml').hideHelp()),
+  run: (address: string | undefined, options: LookOptions & TerminalOptions) =>
+    address === undefined ? runInTerminal('status', options) : look(address, options),
+};
 
 export interface LookOptions {
   /** StarRocks user. */
@@ -36,7 +64,7 @@ export interface Looked {
  * Prints one page about any StarRocks cluster, and changes nothing there.
  * @returns the exit code: 0 if everything runs, 2 if something does not
  */
-export async function look(address: string, options: LookOptions): Promise<number> {
+async function look(address: string, options: LookOptions): Promise<number> {
   const { cluster, machines } = await lookAt(address, options);
   const assessment = assess(cluster, machines);
   process.stdout.write(

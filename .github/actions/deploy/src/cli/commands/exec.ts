@@ -1,18 +1,45 @@
 import { plural } from '#compiler/diagnostics/counted.ts';
-import { DeployError, type Problem } from '../error.ts';
-import { runAttached, stopAttached } from '../machine/attached.ts';
-import { addressRange } from '../report/address-range.ts';
-import { problemText } from '../report/problem-text.ts';
-import { sameProblems } from '../report/same-problems.ts';
-import { visibleLine } from '../safe-text/visible.ts';
-import type { Attached } from '../ssh/connect.ts';
-import { quote } from '../ssh/quote.ts';
-import type { Reach } from '../ssh/reach.ts';
-import { containersOf } from '../world/place.ts';
-import { Lines, written } from './named-lines.ts';
-import { machinesOf, ownReach, type SiteMachine, type SiteOptions } from './site.ts';
+import { DeployError, type Problem } from '../../error.ts';
+import { runAttached, stopAttached } from '../../machine/attached.ts';
+import { addressRange } from '../../report/address-range.ts';
+import { problemText } from '../../report/problem-text.ts';
+import { sameProblems } from '../../report/same-problems.ts';
+import { visibleLine } from '../../safe-text/visible.ts';
+import type { Attached } from '../../ssh/connect.ts';
+import { quote } from '../../ssh/quote.ts';
+import type { Reach } from '../../ssh/reach.ts';
+import { containersOf } from '../../world/place.ts';
+import type { CommandDefinition } from '../command.ts';
+import { Lines, written } from '../named-lines.ts';
+import { ADDRESS_HELP, nonEmptyValue, OPTION, withAddressLoginOptions } from '../options.ts';
+import { machinesOf, ownReach, type SiteMachine, type SiteOptions } from '../site.ts';
 
-export interface ExecOptions extends SiteOptions {
+export const EXEC_COMMAND: CommandDefinition = {
+  name: 'exec',
+  summary: 'run a command on machines at once, with their names before the lines',
+  group: 'byHand',
+  npmScript: [
+    {
+      args: 'COMMAND',
+      does: 'runs a command on all machines at once; `-- --hosts A,B COMMAND` runs it on some, and `--service starrocks-fe` in their containers',
+    },
+  ],
+  options: command =>
+    withAddressLoginOptions(
+      command
+        .argument('<command...>', 'a text for the remote shell in quotes, or a program and its arguments')
+        .passThroughOptions()
+        .option(...OPTION.hosts)
+        .option('--service <name>', 'in the container of this service: starrocks-fe, starrocks-be …', nonEmptyValue)
+        .option(...OPTION.generated)
+        .option(...OPTION.knownHosts)
+        .option(...OPTION.identity)
+        .option('--address <address>', ADDRESS_HELP),
+    ),
+  run: exec,
+};
+
+interface ExecOptions extends SiteOptions {
   /** Run it in the container of this service. */
   readonly service?: string;
 }
@@ -25,7 +52,7 @@ type Outcome = number | null | Problem;
  * @param words one word is a text for the remote shell; several are a program and its arguments
  * @returns the exit code: 0 if the command succeeded everywhere, else 1
  */
-export async function exec(words: readonly string[], options: ExecOptions): Promise<number> {
+async function exec(words: readonly string[], options: ExecOptions): Promise<number> {
   const command = words.length === 1 ? (words[0] ?? '') : words.map(quote).join(' ');
   const all = await machinesOf(options);
   const machines = options.service === undefined ? all : all.filter(machine => carries(machine, options.service ?? ''));

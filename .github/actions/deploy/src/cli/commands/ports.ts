@@ -1,15 +1,35 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { plural } from '#compiler/diagnostics/counted.ts';
-import { DeployError } from '../error.ts';
-import { problemText } from '../report/problem-text.ts';
-import { readDesired } from '../repository/desired.ts';
-import { checkFreshness } from '../repository/freshness.ts';
-import { freePorts } from './free-ports.ts';
-import { type Deployed, type Occupied, occupied } from './occupied.ts';
-import { ownReach } from './site.ts';
-import { writePorts } from './write-ports.ts';
+import { DeployError } from '../../error.ts';
+import { problemText } from '../../report/problem-text.ts';
+import { readDesired } from '../../repository/desired.ts';
+import { checkFreshness } from '../../repository/freshness.ts';
+import type { CommandDefinition } from '../command.ts';
+import { freePorts } from '../free-ports.ts';
+import { type Deployed, type Occupied, occupied } from '../occupied.ts';
+import { OPTION } from '../options.ts';
+import { ownReach } from '../site.ts';
+import { writePorts } from '../write-ports.ts';
 
-export interface PortsOptions {
+export const PORTS_COMMAND: CommandDefinition = {
+  name: 'ports',
+  summary: 'find ports that are free on machines not deployed yet, and write them into the cluster file',
+  group: 'describe',
+  npmScript: [
+    {
+      does: 'finds [free ports](cluster-yaml.md#ports) on machines that are not deployed yet, and writes them into `cluster.yaml`',
+    },
+  ],
+  options: command =>
+    command
+      .option(...OPTION.generated)
+      .option(...OPTION.cluster)
+      .option(...OPTION.knownHosts)
+      .option(...OPTION.identity),
+  run: ports,
+};
+
+interface PortsOptions {
   readonly generated: string;
   readonly cluster: string;
   readonly knownHosts: string;
@@ -20,7 +40,7 @@ export interface PortsOptions {
  * Asks every machine that is not deployed yet which ports are taken, and writes free ones into the cluster file: BE
  * ports per host, FE ports for all FEs alike.
  */
-export async function ports(options: PortsOptions): Promise<number> {
+async function ports(options: PortsOptions): Promise<number> {
   const { cluster } = await readDesired(options.generated);
   await checkFreshness(options.cluster, options.generated);
   const reach = await ownReach(options, cluster.timeouts.ssh);

@@ -6,33 +6,52 @@ import { compile } from '#compiler/compile.ts';
 import { plural } from '#compiler/diagnostics/counted.ts';
 import { renderForTerminal } from '#compiler/diagnostics/terminal.ts';
 import { decodeText } from '#compiler/source/decode.ts';
-import { DeployError } from '../error.ts';
-import { clusterYaml, ownFiles, vsCodeFiles } from '../install/own-files.ts';
-import { ownOrigin, ownProgram, ownRelease } from '../install/own-program.ts';
-import { ORIGIN, originText, PROGRAM } from '../install/program-files.ts';
-import { readIfThere } from '../install/read-if-there.ts';
-import type { Files } from '../install/release.ts';
-import { NO_ORIGIN } from '../install/repository-update.ts';
-import { KNOWN_HOSTS } from '../repository/known-hosts-file.ts';
-import { visible } from '../safe-text/visible.ts';
-import { quote } from '../ssh/quote.ts';
-import { addHostKeys } from './add-host-keys.ts';
-import { mayWrite } from './ask.ts';
-import { type NewClusterOptions, newCluster } from './new-cluster.ts';
-import { print } from './say.ts';
-import { colourOfTerminal } from './terminal-options.ts';
+import { DeployError } from '../../error.ts';
+import { clusterYaml, ownFiles, vsCodeFiles } from '../../install/own-files.ts';
+import { ownOrigin, ownProgram, ownRelease } from '../../install/own-program.ts';
+import { ORIGIN, originText, PROGRAM } from '../../install/program-files.ts';
+import { readIfThere } from '../../install/read-if-there.ts';
+import type { Files } from '../../install/release.ts';
+import { NO_ORIGIN } from '../../install/repository-update.ts';
+import { KNOWN_HOSTS } from '../../repository/known-hosts-file.ts';
+import { visible } from '../../safe-text/visible.ts';
+import { quote } from '../../ssh/quote.ts';
+import { addCluster, type InitOptions } from '../add-cluster.ts';
+import { addHostKeys } from '../add-host-keys.ts';
+import { mayWrite } from '../ask.ts';
+import type { CommandDefinition } from '../command.ts';
+import { newCluster } from '../new-cluster.ts';
+import { nonEmptyValue } from '../options.ts';
+import { print } from '../say.ts';
+import { colourOfTerminal } from '../terminal-options.ts';
 
-export interface InitOptions extends NewClusterOptions {
-  /** The cluster to add to a repository that there is. */
-  readonly cluster?: string;
-  readonly dryRun?: boolean;
-  readonly yes?: boolean;
-}
+export const INIT_COMMAND: CommandDefinition = {
+  name: 'init',
+  summary: 'write a repository for a cluster: cluster.yaml, workflows, and this program',
+  group: 'describe',
+  options: command =>
+    command
+      .argument('[folder]', 'where to write it', '.')
+      .option('--cluster <name>', 'only add clusters/NAME/cluster.yaml to the repository that is there')
+      .option('--name <cluster>', 'name of the cluster; default: that of the folder')
+      .option(
+        '--hosts <addresses>',
+        'its machines, separated by commas; the first one founds the cluster',
+        nonEmptyValue,
+      )
+      .option('--version <release>', 'the StarRocks release to deploy')
+      .option('--ssh-user <name>', 'SSH user of the machines; a user other than root gets `sudo: true`', nonEmptyValue)
+      .option('--data <folder>', 'folder on the machines for StarRocks and its data', nonEmptyValue)
+      .option('--dry-run', 'show what would be written')
+      .option('--yes', 'do not ask before writing'),
+  run: (folder: string, options: InitOptions) =>
+    options.cluster === undefined ? init(folder, options) : addCluster(folder, options.cluster, options),
+};
 
 const CLUSTER = 'cluster.yaml';
 
 /** Writes a repository for one cluster. Keeps a cluster.yaml that is there, and writes over no other file. */
-export async function init(folder: string, options: InitOptions): Promise<number> {
+async function init(folder: string, options: InitOptions): Promise<number> {
   const { action, workflows } = ownRelease();
   const own = readIfThere(join(folder, CLUSTER));
   const isEmpty = !existsSync(folder) || readdirSync(folder).length === 0;

@@ -7,22 +7,31 @@ import { compile } from '#compiler/compile.ts';
 import { plural } from '#compiler/diagnostics/counted.ts';
 import { renderForTerminal } from '#compiler/diagnostics/terminal.ts';
 import { decodeText } from '#compiler/source/decode.ts';
-import { DeployError } from '../error.ts';
-import { type Migration, planMigration } from '../install/migration.ts';
-import { ownFiles, vsCodeFiles } from '../install/own-files.ts';
-import { ownOrigin, ownProgram, ownRelease } from '../install/own-program.ts';
-import { ORIGIN, originText, PROGRAM, SCHEMA } from '../install/program-files.ts';
-import { readIfThere } from '../install/read-if-there.ts';
-import type { Files } from '../install/release.ts';
-import { compileWith, isFromTemplate, NO_ORIGIN, reviewWith } from '../install/repository-update.ts';
-import { type Copied, template } from '../install/template.ts';
-import { workflowPatch } from '../install/update-plan.ts';
-import { visible } from '../safe-text/visible.ts';
-import { mayWrite } from './ask.ts';
-import { print } from './say.ts';
-import { colourOfTerminal } from './terminal-options.ts';
+import { DeployError } from '../../error.ts';
+import { type Migration, planMigration } from '../../install/migration.ts';
+import { ownFiles, vsCodeFiles } from '../../install/own-files.ts';
+import { ownOrigin, ownProgram, ownRelease } from '../../install/own-program.ts';
+import { ORIGIN, originText, PROGRAM, SCHEMA } from '../../install/program-files.ts';
+import { readIfThere } from '../../install/read-if-there.ts';
+import type { Files } from '../../install/release.ts';
+import { compileWith, isFromTemplate, NO_ORIGIN, reviewWith } from '../../install/repository-update.ts';
+import { type Copied, template } from '../../install/template.ts';
+import { workflowPatch } from '../../install/update-plan.ts';
+import { visible } from '../../safe-text/visible.ts';
+import { mayWrite } from '../ask.ts';
+import type { CommandDefinition } from '../command.ts';
+import { print } from '../say.ts';
+import { colourOfTerminal } from '../terminal-options.ts';
 
-export interface MigrateOptions {
+export const MIGRATE_COMMAND: CommandDefinition = {
+  name: 'migrate',
+  summary: 'make a repository that was made from the template as small as one that init writes',
+  group: 'program',
+  options: command => command.option('--dry-run', 'show what would change').option('--yes', 'do not ask first'),
+  run: migrate,
+};
+
+interface MigrateOptions {
   readonly dryRun?: boolean;
   readonly yes?: boolean;
 }
@@ -35,7 +44,7 @@ const lines = (text: string): string[] => text.split('\0').filter(line => line !
  * Makes a repository that was made from the template as small as one that `init` writes, and keeps all that its owner
  * added or changed. It commits nothing, so that `git diff` shows the result and `git restore` takes it back.
  */
-export async function migrate(options: MigrateOptions): Promise<number> {
+async function migrate(options: MigrateOptions): Promise<number> {
   const release = ownRelease();
   await checkRepository();
   const wanted = new Map([...ownFiles(checkClusters()), ...vsCodeFiles(), ...Object.entries(release.workflows)]);

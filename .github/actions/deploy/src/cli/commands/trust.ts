@@ -1,16 +1,38 @@
 import { existsSync } from 'node:fs';
+import type { Command } from 'commander';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { nameOf, type SshPlace, withoutKey } from '../diagnose/host-keys.ts';
-import { readDesired } from '../repository/desired.ts';
-import { checkFreshness } from '../repository/freshness.ts';
-import { readKnownHosts } from '../repository/known-hosts-file.ts';
-import { type Connection, type ConnectOptions, reachThroughBastion } from '../ssh/connect.ts';
-import { counting } from '../ssh/counters.ts';
-import { fetchHostKey } from '../ssh/fetch-host-key.ts';
-import type { HostKey, KnownHosts } from '../ssh/known-hosts.ts';
-import { addHostKeys } from './add-host-keys.ts';
-import { learnKeys } from './learn-keys.ts';
-import { ownKeys } from './own-keys.ts';
+import { nameOf, type SshPlace, withoutKey } from '../../diagnose/host-keys.ts';
+import { readDesired } from '../../repository/desired.ts';
+import { checkFreshness } from '../../repository/freshness.ts';
+import { KNOWN_HOSTS, readKnownHosts } from '../../repository/known-hosts-file.ts';
+import { type Connection, type ConnectOptions, reachThroughBastion } from '../../ssh/connect.ts';
+import { counting } from '../../ssh/counters.ts';
+import { fetchHostKey } from '../../ssh/fetch-host-key.ts';
+import type { HostKey, KnownHosts } from '../../ssh/known-hosts.ts';
+import { addHostKeys } from '../add-host-keys.ts';
+import type { CommandDefinition } from '../command.ts';
+import { learnKeys } from '../learn-keys.ts';
+import { OPTION } from '../options.ts';
+import { ownKeys } from '../own-keys.ts';
+
+export const TRUST_COMMAND: CommandDefinition = {
+  name: 'trust',
+  summary: "learn the machines' host keys, after a look at their fingerprints",
+  group: 'deploy',
+  npmScript: [{ does: "shows the machines' host keys, and saves those that you confirm" }],
+  options: command =>
+    command
+      .option(...OPTION.generated)
+      .option(...OPTION.cluster)
+      .option('--known-hosts <file>', 'where they are written', KNOWN_HOSTS)
+      .option('--identity <file>', 'private key for bastions; default: as for every other command')
+      .option('--yes', 'do not ask, because you have compared the fingerprints'),
+  run: (options: TrustOptions & { readonly cluster: string }, command: Command) => {
+    // A folder that is named alone need not belong to the cluster.yaml here.
+    const isTyped = (name: string): boolean => command.getOptionValueSource(name) === 'cli';
+    return trust(isTyped('generated') && !isTyped('cluster') ? options : { ...options, freshFor: options.cluster });
+  },
+};
 
 export interface TrustOptions {
   readonly generated: string;

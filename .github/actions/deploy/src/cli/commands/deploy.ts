@@ -3,25 +3,61 @@ import { dirname, join, resolve } from 'node:path';
 import { $ } from 'zx/core';
 import { compileNow } from '#compiler/command/compile-command.ts';
 import { standsIn } from '#compiler/command/find-clusters.ts';
-import { CONDITIONS } from '../conditions/conditions.ts';
-import { untrusted } from '../diagnose/host-keys.ts';
-import { DeployError, orNull } from '../error.ts';
-import { ownFiles } from '../install/own-files.ts';
-import type { RunReport } from '../report/run-report.ts';
-import { readDesired } from '../repository/desired.ts';
-import { checkFreshness } from '../repository/freshness.ts';
-import { readKnownHosts } from '../repository/known-hosts-file.ts';
-import { Examiner } from '../run/examine.ts';
-import { prepareWithoutSql } from '../run/start.ts';
-import { visible } from '../safe-text/visible.ts';
-import { askYesNo } from './ask.ts';
-import { prepareMachines } from './prepare-machines.ts';
-import { say } from './say.ts';
-import { inputOf, type TerminalOptions } from './terminal-options.ts';
+import { mysqlCommand } from '#compiler/emit/mysql-command.ts';
+import { CONDITIONS } from '../../conditions/conditions.ts';
+import { untrusted } from '../../diagnose/host-keys.ts';
+import { DeployError, orNull } from '../../error.ts';
+import { ownFiles } from '../../install/own-files.ts';
+import type { RunReport } from '../../report/run-report.ts';
+import { readDesired } from '../../repository/desired.ts';
+import { checkFreshness } from '../../repository/freshness.ts';
+import { readKnownHosts } from '../../repository/known-hosts-file.ts';
+import { Examiner } from '../../run/examine.ts';
+import { prepareWithoutSql } from '../../run/start.ts';
+import { visible } from '../../safe-text/visible.ts';
+import { movingAddress } from '../../world/moving-address.ts';
+import { askYesNo } from '../ask.ts';
+import { prepareMachines } from '../prepare-machines.ts';
+import { isPlanRefused, runInTerminal } from '../run-in-terminal.ts';
+import { say } from '../say.ts';
+import { inputOf, reportInTerminal, type TerminalOptions } from '../terminal-options.ts';
+import { verbCommand } from '../verb-command.ts';
 import { trust } from './trust.ts';
 
+export const PLAN_COMMAND = verbCommand('plan', {
+  group: 'deploy',
+  npmScript: [{ does: 'shows what a deploy would do now' }],
+});
+
+export const DEPLOY_COMMAND = verbCommand('deploy', {
+  group: 'deploy',
+  npmScript: [
+    {
+      does: 'shows the plan, asks, and [deploys](deploy.md) with a live view; `-- --hosts A,B` deploys some machines, and `-- --dry-run` changes nothing',
+    },
+  ],
+  run: (options: TerminalOptions) =>
+    runInTerminal('deploy', options, { plan: prepareAndPlan, afterSuccess: sayWhereToConnect }),
+});
+
+/** Returns the plan, after offering what a deploy still needs: a compile, host keys, prepared machines, a commit. */
+async function prepareAndPlan(options: TerminalOptions): Promise<RunReport> {
+  await prepareCheckout(options);
+  const plan = () => reportInTerminal('deploy', { ...options, dryRun: true });
+  const first = await plan();
+  const shown = (await preparePlanned(options, first)) ? await plan() : first;
+  if (shown.waves.length === 0 || isPlanRefused(shown)) return shown;
+  const isCommitted = await commitPlanned(options, `${shown.cluster}: ${shown.headline ?? 'deploy'}`);
+  return { ...shown, uncommitted: !isCommitted && shown.uncommitted === true };
+}
+
+async function sayWhereToConnect({ generated }: TerminalOptions): Promise<void> {
+  const { cluster } = await readDesired(generated);
+  process.stdout.write(`To connect: ${mysqlCommand(cluster, movingAddress(cluster.hosts))}\n`);
+}
+
 /** Compiles cluster.yaml and learns host keys where a deploy would be refused without that. A person may say no. */
-export async function prepareCheckout(options: TerminalOptions): Promise<void> {
+async function prepareCheckout(options: TerminalOptions): Promise<void> {
   const { cluster, generated, knownHosts } = options;
   if (await wantsCompile(cluster, generated)) compileNow({ cluster, out: generated });
   const desired = await orNull(readDesired(generated));
@@ -63,7 +99,7 @@ function unprepared({ hosts, waves, problems, waiting = [], frontends }: RunRepo
  * Offers to prepare the machines that a plan is about.
  * @returns whether something was changed there, so that the plan may be another one now
  */
-export async function preparePlanned(options: TerminalOptions, plan: RunReport): Promise<boolean> {
+async function preparePlanned(options: TerminalOptions, plan: RunReport): Promise<boolean> {
   const hosts = unprepared(plan);
   if (hosts.length === 0) return false;
   const input = await inputOf('status', { ...options, hosts: hosts.join(',') });
@@ -80,7 +116,7 @@ export async function preparePlanned(options: TerminalOptions, plan: RunReport):
  * @param subject of the commit
  * @returns whether all of it is in a commit now
  */
-export async function commitPlanned(options: TerminalOptions, subject: string): Promise<boolean> {
+async function commitPlanned(options: TerminalOptions, subject: string): Promise<boolean> {
   const folder = dirname(resolve(options.cluster));
   const git = $({ cwd: folder, nothrow: true, quiet: true, env: { ...process.env, LC_ALL: 'C' } });
   const files = [options.cluster, options.generated, options.knownHosts].map(file => resolve(file)).filter(existsSync);

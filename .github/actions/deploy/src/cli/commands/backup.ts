@@ -1,0 +1,56 @@
+import { Option } from 'commander';
+import { listBackups } from '../../backup/list-backups.ts';
+import { listText } from '../../backup/list-text.ts';
+import { rulesOf } from '../../backup/tell-prometheus.ts';
+import { readDesired } from '../../repository/desired.ts';
+import { nonEmptyValue, OPTION, timeoutsOption, withClusterOptions } from '../options.ts';
+import { runInTerminal } from '../run-in-terminal.ts';
+import { inputOf, type TerminalOptions } from '../terminal-options.ts';
+import { verbCommand } from '../verb-command.ts';
+
+export const BACKUP_COMMAND = verbCommand('backup', {
+  group: 'data',
+  npmScript: [
+    {
+      does: '[copies all data into a bucket](backup.md), with users, grants and views, and tests a restore every week; `-- --list` shows the backups',
+    },
+  ],
+  options: command =>
+    withClusterOptions(command)
+      .option('--list', 'show the backups in the bucket, and make none')
+      .addOption(
+        new Option('--rules', 'with --list: as backups.yml, which tells your own Prometheus how old they are')
+          .conflicts('json')
+          .implies({ list: true }),
+      )
+      .option('--prove', 'bring a part of the newest one back, compare it with the original, and delete it again')
+      .addOption(
+        new Option('--databases <names>', 'only these, separated by commas; default: as cluster.yaml says')
+          .argParser(nonEmptyValue)
+          .conflicts(['list', 'prove']),
+      )
+      .option('--dry-run', 'show what would be copied and change nothing')
+      .option(...timeoutsOption('lock=3600'))
+      .option(...OPTION.details)
+      .option(...OPTION.jsonReport),
+  run: backup,
+});
+
+interface BackupOptions extends TerminalOptions {
+  readonly list?: boolean;
+  /** With `list`: as a file for Prometheus. */
+  readonly rules?: boolean;
+}
+
+/** Makes a backup, or shows those that are in the bucket. */
+async function backup({ list, rules, ...options }: BackupOptions): Promise<number> {
+  if (list !== true) return runInTerminal('backup', options);
+  const found = await listBackups(await inputOf('backup', options), process.env);
+  if (rules === true) {
+    const { cluster } = await readDesired(options.generated);
+    process.stdout.write(rulesOf(cluster, found));
+    return 0;
+  }
+  process.stdout.write(options.json === true ? `${JSON.stringify(found, null, 2)}\n` : `${listText(found)}\n`);
+  return 0;
+}

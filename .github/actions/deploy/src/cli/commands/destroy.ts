@@ -1,0 +1,19 @@
+import { readDesired } from '../../repository/desired.ts';
+import { destroyCommands } from '../../run/destroy-commands.ts';
+import type { CommandDefinition } from '../command.ts';
+import { OPTION } from '../options.ts';
+import { hostsOf } from '../site.ts';
+
+export const DESTROY_COMMAND: CommandDefinition = {
+  name: 'destroy',
+  summary: 'print the commands that delete a cluster, without running them',
+  group: 'byHand',
+  options: command => command.option(...OPTION.generated).option(...OPTION.hosts),
+  run: destroy,
+};
+
+async function destroy(options: { readonly generated: string; readonly hosts?: string }): Promise<number> {
+  const { cluster } = await readDesired(options.generated);
+  process.stdout.write(destroyCommands(cluster, hostsOf(options)));
+  return 0;
+}

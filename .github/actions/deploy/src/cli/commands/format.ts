@@ -1,0 +1,20 @@
+import { formatClusterFile } from '#compiler/command/format-command.ts';
+import type { CommandDefinition } from '../command.ts';
+import { OPTION } from '../options.ts';
+
+export const FORMAT_COMMAND: CommandDefinition = {
+  name: 'format',
+  summary: 'write values of cluster.yaml in their clean form; comments and layout stay',
+  group: 'program',
+  npmScript: [
+    {
+      does: 'rewrites the values of `cluster.yaml` in their [clean form](values.md#format-the-file), such as `64G` for `64 GiB`',
+    },
+  ],
+  clusters: 'each',
+  options: command =>
+    command
+      .option(...OPTION.cluster)
+      .option('--check', 'write nothing; show what would change, exit 2 when something would'),
+  run: formatClusterFile,
+};

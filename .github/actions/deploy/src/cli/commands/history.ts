@@ -1,0 +1,30 @@
+import { historyText } from '../../report/history-text.ts';
+import { problemText } from '../../report/problem-text.ts';
+import { readHistory } from '../../run/history.ts';
+import { prepareWithoutSql } from '../../run/start.ts';
+import type { CommandDefinition } from '../command.ts';
+import { withReportOptions } from '../options.ts';
+import { inputOf, type TerminalOptions } from '../terminal-options.ts';
+
+export const HISTORY_COMMAND: CommandDefinition = {
+  name: 'history',
+  summary: 'the last runs that changed something, from the machines',
+  group: 'look',
+  npmScript: [{ does: 'shows the last runs that changed something' }],
+  clusters: 'each',
+  options: withReportOptions,
+  run: history,
+};
+
+/** The last runs that changed something, newest first. */
+async function history(options: TerminalOptions): Promise<number> {
+  const run = await prepareWithoutSql(await inputOf('status', options), process.env);
+  const { runs, unreached } = await readHistory(run);
+  for (const { problem } of unreached.values()) process.stderr.write(`${problemText(problem)}\n`);
+  if (options.json === true) process.stdout.write(`${JSON.stringify(runs, null, 2)}\n`);
+  else process.stdout.write(`${runs.map(historyText).join('\n\n') || nothing(unreached.size)}\n`);
+  return unreached.size > 0 ? 1 : 0;
+}
+
+const nothing = (unreached: number): string =>
+  unreached === 0 ? 'No run has changed anything yet.' : 'The machines that could be reached have no record of a run.';

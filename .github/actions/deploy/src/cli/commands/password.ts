@@ -1,0 +1,19 @@
+import { nonEmptyValue, OPTION, timeoutsOption, withClusterOptions } from '../options.ts';
+import { verbCommand } from '../verb-command.ts';
+
+export const PASSWORD_COMMAND = verbCommand('password', {
+  group: 'byHand',
+  npmScript: [{ does: '[changes the password](passwords.md#change-the-password) of root on the running cluster' }],
+  options: command =>
+    withClusterOptions(command)
+      .option(
+        '--new-password-env <name>',
+        'environment variable with the new password; default: that of the old one with _NEW behind it',
+        nonEmptyValue,
+      )
+      .option(...OPTION.dryRun)
+      .option(...OPTION.yes)
+      .option(...timeoutsOption('lock=60'))
+      .option(...OPTION.reason)
+      .option(...OPTION.jsonReport),
+});

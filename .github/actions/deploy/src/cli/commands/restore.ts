@@ -1,0 +1,76 @@
+import { Option } from 'commander';
+import { listBackups } from '../../backup/list-backups.ts';
+import { contentText } from '../../backup/list-text.ts';
+import { DeployError } from '../../error.ts';
+import { canAsk } from '../ask.ts';
+import { nonEmptyValue, OPTION, timeoutsOption, withClusterOptions } from '../options.ts';
+import { lastReportInTerminal, runInTerminal } from '../run-in-terminal.ts';
+import { exitCode, inputOf, type TerminalOptions } from '../terminal-options.ts';
+import { verbCommand } from '../verb-command.ts';
+
+export const RESTORE_COMMAND = verbCommand('restore', {
+  group: 'data',
+  npmScript: [
+    { args: 'WHAT', does: '[restores a table, a database or everything](restore.md), and never overwrites data' },
+  ],
+  options: command =>
+    withClusterOptions(command)
+      .argument('[what]', 'a database, a table as sales.orders, or all; without it, the backups are shown')
+      .option(
+        '--from <name>',
+        'name of the backup; default: the newest. For another cluster: s3://BUCKET/FOLDER/CLUSTER[/NAME], with keys in RESTORE_ACCESS_KEY and RESTORE_SECRET_KEY',
+      )
+      .addOption(
+        new Option('--databases <names>', 'with all: only these, separated by commas')
+          .argParser(nonEmptyValue)
+          .conflicts(['swap', 'metadata']),
+      )
+      .addOption(
+        new Option('--swap', 'put the table that has come back in the place of the old one, which stays').conflicts(
+          'from',
+        ),
+      )
+      .addOption(
+        new Option('--metadata', 'bring the metadata of the FEs onto a machine, beside what is there').conflicts(
+          'swap',
+        ),
+      )
+      .option('--dry-run', 'show what would come back and change nothing')
+      .option(...OPTION.yes)
+      .option(...timeoutsOption('lock=3600'))
+      .option(...OPTION.details)
+      .option(...OPTION.jsonReport),
+  run: restoreWhat,
+});
+
+interface RestoreOptions extends TerminalOptions {
+  readonly swap?: boolean;
+  readonly metadata?: boolean;
+}
+
+/** Restores `what`. Without it, shows what the backups hold. */
+async function restoreWhat(what: string | undefined, options: RestoreOptions): Promise<number> {
+  if (options.metadata === true && what !== undefined)
+    throw misused('The metadata is of the whole cluster.', `Leave out ${what}.`);
+  if (options.metadata === true) return runInTerminal('restore', { ...options, task: 'metadata' });
+  if (options.swap === true && what === undefined)
+    throw misused('A swap needs the name of the table that it replaces.', 'npm run restore -- sales.orders --swap');
+  if (what !== undefined) return options.swap === true ? swap(what, options) : restoreData(what, options);
+  const found = await listBackups(await inputOf('restore', options), process.env);
+  process.stdout.write(`${contentText(found, options.from ?? '')}\n`);
+  return 0;
+}
+
+async function restoreData(what: string, options: RestoreOptions): Promise<number> {
+  const report = await lastReportInTerminal('restore', { ...options, what });
+  // `--yes` agrees to a restore, which replaces nothing. A swap needs a yes that names the table.
+  const isAsked = canAsk() && options.yes !== true && options.json !== true;
+  if (report.beside === undefined || !isAsked) return exitCode(report);
+  // The restore has succeeded, also if the person wants no swap.
+  return (await swap(report.beside, options)) === 1 ? 1 : exitCode(report);
+}
+
+const swap = (what: string, options: RestoreOptions): Promise<number> =>
+  runInTerminal('restore', { ...options, what, task: 'swap' });
+
+const misused = (message: string, hint: string): DeployError => new DeployError({ code: 'E_INPUT', message, hint });

@@ -1,0 +1,35 @@
+import { reviewScreen } from '../../report/screen.ts';
+import { compareWith } from '../../repository/compare-commits.ts';
+import { runProgram } from '../../run-program.ts';
+import type { CommandDefinition } from '../command.ts';
+import { OPTION } from '../options.ts';
+import { colourOfTerminal } from '../terminal-options.ts';
+
+export const REVIEW_COMMAND: CommandDefinition = {
+  name: 'review',
+  summary: 'what a deploy of generated/ would do, compared with a commit; looks at no machine',
+  group: 'describe',
+  npmScript: [{ does: 'shows what a deploy would do since the last commit, without contacting any machine' }],
+  clusters: 'each',
+  options: command =>
+    command
+      .option('--base <commit>', 'the commit whose generated/ the machines are taken to run', 'HEAD')
+      .option(...OPTION.generated)
+      .option(...OPTION.cluster)
+      .option(...OPTION.knownHosts),
+  run: reviewInTerminal,
+};
+
+interface ReviewOptions {
+  readonly generated: string;
+  readonly knownHosts: string;
+  readonly base: string;
+}
+
+/** Shows what a deploy would do if the machines match a commit. @returns 0 nothing, 1 it would be refused, 2 something */
+async function reviewInTerminal({ base, generated, knownHosts }: ReviewOptions): Promise<number> {
+  const { stdout } = await runProgram('git', ['rev-parse', '--verify', '--quiet', `${base}^{commit}`]);
+  const { found } = await compareWith(stdout.trim() || base, { generated, knownHosts });
+  process.stdout.write(reviewScreen(found, colourOfTerminal()));
+  return found.problems.length > 0 ? 1 : found.nothing ? 0 : 2;
+}

@@ -1,0 +1,73 @@
+/** Options that several commands have. */
+import { type Command, InvalidArgumentError } from 'commander';
+import { listedIn } from '../listed-in.ts';
+import { KNOWN_HOSTS } from '../repository/known-hosts-file.ts';
+
+/** Refuses an empty value: `--hosts "$HOST"` with an unset variable must not mean all hosts. */
+export function nonEmptyValue(value: string): string {
+  if (listedIn(value).length > 0) return value;
+  throw new InvalidArgumentError(
+    'The value is empty. Check for a variable that is not set, or leave the option out to choose all.',
+  );
+}
+
+function portNumber(value: string): number {
+  if (/^\d{1,5}$/.test(value) && Number(value) > 0 && Number(value) < 65_536) return Number(value);
+  throw new InvalidArgumentError('A port is a number from 1 to 65535.');
+}
+
+/** Each is a list of arguments for `command.option`. */
+export const OPTION = {
+  generated: ['--generated <folder>', 'the compiled folder', 'generated'],
+  cluster: ['--cluster <file>', 'the cluster file', 'cluster.yaml'],
+  knownHosts: ['--known-hosts <file>', "the machines' host keys", KNOWN_HOSTS],
+  identity: [
+    '--identity <file>',
+    'private key, or the public half of one in ssh-agent; default: the text in SSH_PRIVATE_KEY, else the keys in ssh-agent and ~/.ssh',
+  ],
+  hosts: ['--hosts <addresses>', 'only these hosts, separated by commas', nonEmptyValue],
+  jsonReport: ['--json', 'the whole report as JSON'],
+  details: ['--details', 'everything, and not only one screen; a file or a pipe always gets it'],
+  dryRun: ['--dry-run', 'show what would be done and change nothing'],
+  yes: ['--yes', 'do not ask first; a script is never asked'],
+  reason: ['--reason <text>', 'why; kept in the record of the run'],
+} as const;
+
+export const timeoutsOption = (example: string) =>
+  ['--timeouts <limits>', `in seconds, instead of those of cluster.yaml: ${example}`] as const;
+
+export const ADDRESS_HELP = 'a cluster without cluster.yaml, by one of its FEs: ADDRESS, or ADDRESS:QUERY_PORT';
+export const USER_HELP = 'StarRocks user; the password is in the environment, or you are asked';
+
+/** Adds the options that name the files of a declared cluster, and the key for its machines. */
+export const withClusterOptions = (command: Command): Command =>
+  command
+    .option(...OPTION.generated)
+    .option('--cluster <file>', 'the cluster file that the folder must be fresh for', 'cluster.yaml')
+    .option(...OPTION.knownHosts)
+    .option(...OPTION.identity);
+
+/** Adds the options of a cluster, and those that choose its machines and the form of the report. */
+export const withReportOptions = (command: Command): Command =>
+  withClusterOptions(command)
+    .option(...OPTION.hosts)
+    .option(...OPTION.jsonReport)
+    .option('--details', 'every step, machine and row, and not only one screen; a file or a pipe always gets them')
+    .option('--wide', 'the same, with every column of SHOW FRONTENDS and SHOW BACKENDS');
+
+/** Adds the logins for a command that inspects a cluster without a cluster.yaml. */
+export const withLookOptions = (command: Command): Command =>
+  command
+    .option('--user <name>', 'StarRocks user; the password is in STARROCKS_PASSWORD, or you are asked', 'root')
+    .option('--no-ssh', 'ask only StarRocks, and not the machines')
+    .option('--ssh-user <name>', 'SSH user of the machines', 'root')
+    .option('--ssh-port <number>', 'SSH port of the machines', portNumber, 22)
+    .option('--known-hosts <file>', 'host keys, besides those in ~/.ssh/known_hosts', KNOWN_HOSTS)
+    .option(...OPTION.identity);
+
+/** Adds the logins that count only together with `--address`. */
+export const withAddressLoginOptions = (command: Command): Command =>
+  command
+    .option('--user <name>', `${USER_HELP}; with --address`)
+    .option('--ssh-user <name>', 'SSH user of the machines; with --address', 'root')
+    .option('--ssh-port <number>', 'SSH port of the machines; with --address', portNumber, 22);

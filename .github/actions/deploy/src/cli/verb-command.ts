@@ -1,0 +1,44 @@
+import { type Command, Option } from 'commander';
+import { VERBS, type Verb } from '../verbs.ts';
+import type { CommandDefinition } from './command.ts';
+import { nonEmptyValue, OPTION, timeoutsOption, withReportOptions } from './options.ts';
+import { runInTerminal } from './run-in-terminal.ts';
+import type { TerminalOptions } from './terminal-options.ts';
+
+type OwnParts = Pick<CommandDefinition, 'group'> & Partial<Pick<CommandDefinition, 'npmScript' | 'options' | 'run'>>;
+
+/** Defines the command of a verb. It has the usual options and action, unless `own` replaces them. */
+export function verbCommand(verb: Verb, own: OwnParts): CommandDefinition {
+  const { does: summary, kind } = VERBS[verb];
+  if (kind === 'change')
+    return {
+      name: verb,
+      summary,
+      options: withChangeOptions,
+      run: (options: TerminalOptions) => runInTerminal(verb, options),
+      ...own,
+    };
+  return {
+    name: verb,
+    summary,
+    clusters: 'each',
+    options: command =>
+      withReportOptions(command).addOption(new Option('--dry-run', 'changes nothing as it is').hideHelp()),
+    run: (options: TerminalOptions) => runInTerminal(verb, { ...options, dryRun: false }),
+    ...own,
+  };
+}
+
+/** Adds the usual options of a verb that changes machines. */
+export const withChangeOptions = (command: Command): Command =>
+  withReportOptions(command)
+    .option(...OPTION.dryRun)
+    .option(...OPTION.yes)
+    .option('--check-writes', 'insert and load rows while nodes restart; count failures, and check that none is lost')
+    .option(...timeoutsOption('lock=60,fe_ready=900'))
+    .option(
+      '--service <name>',
+      'only this service: starrocks-fe, starrocks-be, starrocks-be-1, starrocks-cn …',
+      nonEmptyValue,
+    )
+    .option(...OPTION.reason);

@@ -1,0 +1,26 @@
+import { readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { COMMANDS } from '#deploy/cli/command-list.ts';
+import { VERB_NAMES } from '#deploy/verbs.ts';
+import { COMMAND_LIST, withAllCommands } from './command-list.ts';
+import { SCRIPT_NAMES, scriptNamesText, withCommandScripts } from './command-scripts.ts';
+
+it.each([
+  [COMMAND_LIST, withAllCommands],
+  ['package.json', withCommandScripts],
+  [SCRIPT_NAMES, scriptNamesText],
+])('%s has every command: fix it with `npm run docs`', (path, freshText) => {
+  const text = readFileSync(path, 'utf8');
+  expect(text).toBe(freshText(text));
+});
+
+it('every verb has a command', () => {
+  expect(COMMANDS.map(({ name }) => name)).toEqual(expect.arrayContaining([...VERB_NAMES]));
+});
+
+it('the list of commands keeps its order, loses a deleted command, and gets new ones at its end', () => {
+  const list = withAllCommands('export const COMMANDS = [SQL_COMMAND, DELETED_COMMAND, INIT_COMMAND];');
+  const names = list.slice(list.indexOf('= [')).match(/\w+_COMMAND/g);
+  expect(names?.slice(0, 3)).toEqual(['SQL_COMMAND', 'INIT_COMMAND', 'BACKUP_COMMAND']);
+  expect(names).toHaveLength(COMMANDS.length);
+});
