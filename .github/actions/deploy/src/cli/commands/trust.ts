@@ -5,10 +5,10 @@ import { nameOf, type SshPlace, withoutKey } from '../../diagnose/host-keys.ts';
 import { readDesired } from '../../repository/desired.ts';
 import { checkFreshness } from '../../repository/freshness.ts';
 import { KNOWN_HOSTS, readKnownHosts } from '../../repository/known-hosts-file.ts';
-import { type Connection, type ConnectOptions, reachThroughBastion } from '../../ssh/connect.ts';
 import { counting } from '../../ssh/counters.ts';
 import { fetchHostKey } from '../../ssh/fetch-host-key.ts';
 import type { HostKey, KnownHosts } from '../../ssh/known-hosts.ts';
+import { Reach } from '../../ssh/reach.ts';
 import { addHostKeys } from '../add-host-keys.ts';
 import type { CommandDefinition } from '../command.ts';
 import { learnKeys } from '../learn-keys.ts';
@@ -80,22 +80,20 @@ async function learnBehind(
   knownHosts: KnownHosts,
 ): Promise<Learnt> {
   if (behind.length === 0) return 'written';
-  const bastions = new Map<string, Promise<Connection>>();
-  const connection: ConnectOptions = {
+  const pool = new Reach({
     credentials: await ownKeys(options.identity),
     knownHosts,
     counters: counting(),
     signal: new AbortController().signal,
-    bastions,
     limitSeconds: timeouts.ssh,
-  };
+  });
   try {
     return await learn(behind, options, async place => {
       const { address, ssh } = place.behind as CompiledHost;
-      return fetchHostKey(place, timeouts.ssh, await reachThroughBastion({ ...ssh, address }, connection));
+      return fetchHostKey(place, timeouts.ssh, await pool.tunnelTo({ ...ssh, address }));
     });
   } finally {
-    for (const bastion of bastions.values()) (await bastion.catch(() => null))?.close();
+    pool.close();
   }
 }
 
