@@ -7,6 +7,7 @@ import { isLateBackup } from '../verify/backups.ts';
 import { addressAt } from './address-in-text.ts';
 import { addressRange } from './address-range.ts';
 import { isLeaderUnknown, type MachineState, nodeCounts } from './machine-table.ts';
+import { deviationNote, placesText } from './note.ts';
 import type { HostOutcome, RunOutcome, RunReport } from './run-report.ts';
 
 const hostWords: Record<HostOutcome, string> = {
@@ -226,7 +227,8 @@ function because({ problems, diagnoses, findings }: RunReport, title = ''): stri
   if (found !== undefined) return at(found.node, causeText(found));
   const finding = findings.find(one => one.severity === 'error') ?? findings.find(isLateBackup);
   if (finding === undefined) return 'No reason was reported.';
-  return at(finding.node ?? 'The cluster', `expected ${finding.expected}, found ${finding.found}.`);
+  const note = deviationNote(finding, 'The cluster');
+  return at(placesText(note), note.message);
 }
 
 /** Formats milliseconds: `1m 05s`, `12s`, `0.4s`. */

@@ -2,8 +2,8 @@ import { plural } from '#compiler/diagnostics/counted.ts';
 import { DeployError, type Problem } from '../../error.ts';
 import { runAttached, stopAttached } from '../../machine/attached.ts';
 import { addressRange } from '../../report/address-range.ts';
-import { problemText } from '../../report/problem-text.ts';
-import { sameProblems } from '../../report/same-problems.ts';
+import { mergeNotes, problemNote } from '../../report/note.ts';
+import { noteInLog } from '../../report/note-log.ts';
 import { visibleLine } from '../../safe-text/visible.ts';
 import type { Attached } from '../../ssh/connect.ts';
 import { quote } from '../../ssh/quote.ts';
@@ -127,7 +127,7 @@ export function summary(outcomes: ReadonlyMap<string, Outcome>): string {
     ...[...ends].map(
       ([code, hosts]) => `${addressRange(hosts)}: ${code === null ? 'a signal ended it' : `exit code ${code}`}`,
     ),
-    ...sameProblems(problems).map(({ problem, hosts }) => problemText({ ...problem, host: addressRange(hosts) })),
+    ...mergeNotes(problems.map(problemNote)).map(note => noteInLog(note, 'never')),
     '',
   ].join('\n');
 }
