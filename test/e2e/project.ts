@@ -4,13 +4,11 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { compile } from '#compiler/compile.ts';
 import { renderForTerminal } from '#compiler/diagnostics/terminal.ts';
-import { backUp } from '#deploy/backup/back-up.ts';
-import { restore } from '#deploy/backup/restore.ts';
+import { runVerb, type VerbInput } from '#deploy/dispatch.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { changePassword } from '#deploy/run/change-password.ts';
 import type { OnProgress } from '#deploy/run/contract.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
-import { prepare, type RunInput, start } from '#deploy/run/start.ts';
+import { prepare, type RunInput } from '#deploy/run/start.ts';
 
 /** A person's clone: a cluster.yaml, what it compiles to, and runs from there. */
 export class Project {
@@ -63,20 +61,16 @@ export class Project {
 
   async run(
     mode: RunInput['mode'],
-    input: Partial<RunInput> = {},
+    input: Partial<VerbInput> = {},
     onProgress: OnProgress = () => undefined,
     signal: AbortSignal = new AbortController().signal,
   ): Promise<RunReport> {
-    const all = this.#input(mode, input);
-    if (mode === 'backup') return backUp(all, this.env, onProgress, signal);
-    if (mode === 'password') return changePassword(all, { variable: null, value: null }, this.env, onProgress, signal);
-    return start(all, this.env, onProgress, signal);
+    return runVerb(this.#input(mode, input), { env: this.env, onProgress, signal });
   }
 
   /** Brings something back from the newest backup. */
   restore(what: string): Promise<RunReport> {
-    const { signal } = new AbortController();
-    return restore(this.#input('restore', {}), { what, from: '' }, this.env, () => undefined, signal);
+    return this.run('restore', { what });
   }
 
   /** Prepares a run without starting it. */
@@ -89,7 +83,7 @@ export class Project {
     return prepare(this.#input(mode, input), this.env, onProgress, signal);
   }
 
-  #input(mode: RunInput['mode'], input: Partial<RunInput>): RunInput {
+  #input(mode: RunInput['mode'], input: Partial<VerbInput>): VerbInput {
     return {
       mode,
       generated: this.generated,

@@ -1,5 +1,4 @@
-import { backUp } from '../backup/back-up.ts';
-import { restore } from '../backup/restore.ts';
+import { runVerb } from '../dispatch.ts';
 import { DeployError } from '../error.ts';
 import { NoRelease } from '../github/release-assets.ts';
 import { annotations } from '../report/annotations.ts';
@@ -15,9 +14,7 @@ import { failsItsJob, hasChanges, verdict } from '../report/verdict.ts';
 import { readDesired } from '../repository/desired.ts';
 import { namesOf, repositoryClusters } from '../repository/repository-clusters.ts';
 import { approvalText } from '../run/approval-text.ts';
-import { changePassword } from '../run/change-password.ts';
 import { destroyCommands } from '../run/destroy-commands.ts';
-import { start } from '../run/start.ts';
 import { telling } from '../run/telling.ts';
 import { VERB_NAMES, type Verb } from '../verbs.ts';
 import { runCheck } from './check.ts';
@@ -63,19 +60,10 @@ async function runOnMachines(mode: Verb): Promise<void> {
   // The runner sends SIGINT, then SIGTERM, and kills some seconds later: start nothing new, and report where the run
   // stopped.
   process.once('SIGINT', () => cancel.abort()).once('SIGTERM', () => cancel.abort());
-  const progress = telling(plainProgress({ write: print }));
+  const onProgress = telling(plainProgress({ write: print }));
   // Set this output early, so that a run that is killed without warning still leaves an artifact.
   const begins = async (report: RunReport) => setOutputs({ report: await keepReport(report) });
-  const run = runInput(mode);
-  const newPassword = () => ({ variable: null, value: secret('starrocks-password-new') });
-  const report =
-    mode === 'password'
-      ? await changePassword(run, newPassword(), process.env, progress, cancel.signal)
-      : mode === 'backup'
-        ? await backUp(run, process.env, progress, cancel.signal)
-        : mode === 'restore'
-          ? await restore(run, { what: input('what'), from: input('from') }, process.env, progress, cancel.signal)
-          : await start(run, process.env, progress, cancel.signal, begins);
+  const report = await runVerb(runInput(mode), { env: process.env, onProgress, signal: cancel.signal, begins });
   print(terminal(report, 'never'));
   await publish(report);
   // Abandoned work must not keep the process alive until the runner kills it.

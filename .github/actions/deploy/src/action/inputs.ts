@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { type ClusterPlace, findClusters, placeOf } from '#compiler/command/find-clusters.ts';
+import type { VerbInput } from '../dispatch.ts';
 import { listedIn } from '../listed-in.ts';
 import { KNOWN_HOSTS } from '../repository/known-hosts-file.ts';
 import { clusterNamed, repositoryClusters } from '../repository/repository-clusters.ts';
-import type { RunInput } from '../run/start.ts';
 import type { Verb } from '../verbs.ts';
 import { badInput, input, isOn, secret, whole } from './job.ts';
 
@@ -38,7 +38,7 @@ export const knownHosts = (): string => input('known-hosts') || KNOWN_HOSTS;
 
 export const hosts = (): string[] => listedIn(input('hosts'));
 
-export function runInput(mode: Verb): RunInput {
+export function runInput(mode: Verb): VerbInput {
   const privateKey = secret('ssh-key');
   if (privateKey === null) {
     throw badInput('ssh-key', 'is empty: is the secret set, in the environment that this job names?');
@@ -63,5 +63,7 @@ export function runInput(mode: Verb): RunInput {
     before: input('before'),
     databases: input('databases'),
     from: input('from'),
+    what: input('what'),
+    getNewPassword: async () => ({ variable: null, value: secret('starrocks-password-new') }),
   };
 }

@@ -1,12 +1,8 @@
-import { backUp } from '../backup/back-up.ts';
-import { proveNewest } from '../backup/prove-newest.ts';
-import { restore, type Wanted } from '../backup/restore.ts';
+import { runVerb, type VerbInput } from '../dispatch.ts';
 import type { Colour } from '../report/colour.ts';
 import { liveProgress, type ProgressView, plainProgress } from '../report/progress.ts';
 import type { RunReport } from '../report/run-report.ts';
 import { isBad } from '../report/verdict.ts';
-import { changePassword } from '../run/change-password.ts';
-import { type RunInput, start } from '../run/start.ts';
 import { telling } from '../run/telling.ts';
 import type { Verb } from '../verbs.ts';
 import { hideForQuestions } from './ask.ts';
@@ -40,7 +36,7 @@ export interface TerminalOptions {
   /** `restore`: what comes back, and the name of the backup. */
   readonly what?: string;
   readonly from?: string;
-  readonly task?: Wanted['task'];
+  readonly task?: VerbInput['task'];
   /** `backup` and `restore`: only these. */
   readonly databases?: string;
   /** `backup`: prove the newest one, and make none. */
@@ -64,17 +60,7 @@ export async function reportInTerminal(mode: Verb, options: TerminalOptions, app
   process.once('SIGINT', stop).once('SIGTERM', stop);
   try {
     const input = { ...(await inputOf(mode, options)), approved, password: await ownPassword(mode, options) };
-    if (mode === 'backup' && options.prove === true)
-      return await proveNewest(input, process.env, telling(view), cancel.signal);
-    if (mode === 'backup') return await backUp(input, process.env, telling(view), cancel.signal);
-    if (mode === 'restore') {
-      const wanted = { what: options.what ?? '', from: options.from ?? '', task: options.task ?? 'data' };
-      return await restore(input, wanted, process.env, telling(view), cancel.signal);
-    }
-    if (mode !== 'password') return await start(input, process.env, telling(view), cancel.signal);
-    const variable = options.newPasswordEnv;
-    const fresh = { variable: variable ?? null, value: await newPassword(options.generated, variable) };
-    return await changePassword(input, fresh, process.env, telling(view), cancel.signal);
+    return await runVerb(input, { env: process.env, onProgress: telling(view), signal: cancel.signal });
   } finally {
     hideForQuestions(() => () => undefined);
     view.done();
@@ -83,7 +69,7 @@ export async function reportInTerminal(mode: Verb, options: TerminalOptions, app
   }
 }
 
-export async function inputOf(mode: Verb, options: TerminalOptions): Promise<RunInput> {
+export async function inputOf(mode: Verb, options: TerminalOptions): Promise<VerbInput> {
   return {
     mode,
     generated: options.generated,
@@ -103,6 +89,13 @@ export async function inputOf(mode: Verb, options: TerminalOptions): Promise<Run
     before: options.before ?? '',
     databases: options.databases ?? '',
     from: options.from ?? '',
+    what: options.what ?? '',
+    task: options.task,
+    prove: options.prove === true,
+    getNewPassword: async () => ({
+      variable: options.newPasswordEnv ?? null,
+      value: await newPassword(options.generated, options.newPasswordEnv),
+    }),
   };
 }
 

@@ -5,7 +5,6 @@ import { hostKeysFor } from '../diagnose/host-keys.ts';
 import { DeployError } from '../error.ts';
 import type { Env } from '../github/client.ts';
 import { listedIn } from '../listed-in.ts';
-import type { RunReport } from '../report/run-report.ts';
 import { type Desired, readDesired } from '../repository/desired.ts';
 import { checkFreshness } from '../repository/freshness.ts';
 import { maskedValues } from '../repository/masked-values.ts';
@@ -21,7 +20,6 @@ import type { Request } from '../world/situation.ts';
 import { readApproval } from './approval-text.ts';
 import { chosenHosts } from './chosen-hosts.ts';
 import type { OnProgress } from './contract.ts';
-import { run } from './run.ts';
 import type { RunOptions } from './run-state.ts';
 
 /** A run as a person or a workflow asks for it, before any check. */
@@ -56,20 +54,6 @@ export interface RunInput {
   readonly databases?: string;
   /** `restore`: the name of a backup, or the folder of another cluster's backups; '' or absent for the newest. */
   readonly from?: string;
-}
-
-/** Reads what the run needs from disk and environment, and runs it. @throws DeployError before anything changes */
-export async function start(
-  input: RunInput,
-  env: Env,
-  onProgress: OnProgress,
-  signal: AbortSignal,
-  begins?: RunOptions['begins'],
-): Promise<RunReport> {
-  // The planner has no such task: it would deploy.
-  if (/^(password|backup|restore)$/.test(input.mode)) throw new Error(`${input.mode} has a run of its own`);
-  const options = await prepare(input, env, onProgress, signal);
-  return run(begins === undefined ? options : { ...options, begins });
 }
 
 /** Reads everything that a run needs, and checks it. @throws DeployError for a problem that a person must fix first */
