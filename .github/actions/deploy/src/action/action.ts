@@ -16,7 +16,7 @@ import { namesOf, repositoryClusters } from '../repository/repository-clusters.t
 import { approvalText } from '../run/approval-text.ts';
 import { destroyCommands } from '../run/destroy-commands.ts';
 import { telling } from '../run/telling.ts';
-import { VERB_NAMES, type Verb } from '../verbs.ts';
+import { VERB_NAMES, VERBS, type Verb } from '../verbs.ts';
 import { runCheck } from './check.ts';
 import { publishDrift } from './drift.ts';
 import { chosenCluster, hosts, knownHosts, runInput } from './inputs.ts';
@@ -86,7 +86,7 @@ async function publish(report: RunReport): Promise<void> {
   });
   await summarise(summary(report));
   if (failsItsJob(report)) fail(verdict(report));
-  if (report.mode === 'drift') await keepDriftIssue(report);
+  if (VERBS[report.mode].watchesDrift) await keepDriftIssue(report);
 }
 
 /** Fails the job if the differences reach no issue, because a green run would hide them. */

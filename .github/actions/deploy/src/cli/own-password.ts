@@ -34,7 +34,7 @@ export async function ownPassword(mode: Verb, options: Options, attempt?: Try): 
   if (variable === null || secretValue(process.env[variable]) !== '') return null;
   const verdictOn = attempt ?? (password => tried(password, cluster, options));
   // It may be the first one.
-  if (mode === 'password' && (await verdictOn(null)) === 'right') return null;
+  if (VERBS[mode].setsPassword && (await verdictOn(null)) === 'right') return null;
   const question = `StarRocks password of ${user} on ${cluster.cluster}`;
   for (let left = TRIES; left > 0; left -= 1) {
     const password = await askHidden(`${question}: `, variable);

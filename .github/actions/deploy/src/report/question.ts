@@ -17,7 +17,7 @@ export function questionOf(report: RunReport): string {
 
 /** Whether a `stop` leaves no node running. */
 export const stopsAll = ({ mode, waves }: Pick<RunReport, 'mode' | 'waves'>): boolean =>
-  mode === 'stop' && waves.some(({ impact }) => impact !== null && isOutage(impact));
+  VERBS[mode].intent === 'stop' && waves.some(({ impact }) => impact !== null && isOutage(impact));
 
 const isOutage = ({ quorum, replicas }: Impact): boolean =>
   (quorum !== null && quorum.up < quorum.needed) || (replicas !== null && replicas.away > 0 && replicas.left === 0);

@@ -37,7 +37,7 @@ const goesOnWithout = ({ steps, problems }: RunReport): boolean =>
 
 /** Whether the job of a workflow fails. No deploy begins after a failed plan, so one that can do most things passes. */
 export const failsItsJob = (report: RunReport): boolean =>
-  report.undone === true || (isBad(report.outcome) && !(report.mode === 'plan' && wouldDoTheRest(report)));
+  report.undone === true || (isBad(report.outcome) && !(VERBS[report.mode].isPreview && wouldDoTheRest(report)));
 
 /** Whether the run changed something, or found something that a deploy would do now. */
 export const hasChanges = (report: RunReport): boolean => {
@@ -103,7 +103,7 @@ export function failureTitle(report: RunReport): string {
   if (wouldDoTheRest(report) || goesOnWithout(report))
     return `${cluster}: ${headline ?? 'a deploy does everything else'}, and then fails on ${host}`;
   if (outcome === 'refused')
-    return `${cluster}: ${mode === 'plan' ? 'a deploy would be' : mode} refused, nothing was changed`;
+    return `${cluster}: ${VERBS[mode].isPreview ? 'a deploy would be' : mode} refused, nothing was changed`;
   return `${cluster}: ${mode} failed${host === null ? '' : ` on ${host}`}`;
 }
 
@@ -192,7 +192,7 @@ function handVerdict({
   }
   if (mode === 'logs') return `${plural(logs.length, 'log')} of ${cluster} read.`;
   if (mode === 'unlock') return dangers.join(' ');
-  if (mode === 'backup' || mode === 'restore') return `${cluster}: ${headline}.`;
+  if (VERBS[mode].usesBucket) return `${cluster}: ${headline}.`;
   if (mode === 'password') {
     if (outcome === 'differs') return `${cluster}: would ${steps[0]?.title}. No node restarts for it.`;
     return `${cluster}: the new password is in force${outcome === 'changed' ? '' : ' already'}. ${todo ?? ''}`.trimEnd();
@@ -202,11 +202,8 @@ function handVerdict({
   if (outcome === 'differs') return `${cluster}: ${headline ?? `${mode} needs ${plural(steps.length, 'step')}`}.`;
   const done = steps.filter(step => step.outcome === 'done').length;
   const where = hosts.filter(host => host.outcome === 'applied').length;
-  const after =
-    mode === 'stop'
-      ? ' The next deploy starts what was stopped; `maintenance: true` at a host in cluster.yaml keeps it down.'
-      : '';
-  return `${cluster}: ${mode} done, ${plural(done, 'step')} on ${plural(where, 'host')}.${after}`;
+  const { afterwards = '' } = VERBS[mode];
+  return `${cluster}: ${mode} done, ${plural(done, 'step')} on ${plural(where, 'host')}. ${afterwards}`.trimEnd();
 }
 
 const drains = ({ findings: found }: RunReport): string =>

@@ -27,12 +27,12 @@ export function serviceSecrets(
 ): Readonly<Record<string, string>> {
   const { inConf, ofRegistry, ofVolume, ofBackup } = secretVariables(cluster);
   const given = (name: string) => [name, secretValue(env[name])] as const;
-  const isBackup = mode === 'backup' || mode === 'restore';
-  if (!isBackup && (!VERBS[mode].startsServices || dryRun))
+  const { usesBucket, startsServices, appliesAll } = VERBS[mode];
+  if (!usesBucket && (!startsServices || dryRun))
     return Object.fromEntries([...ofVolume, ...ofBackup].map(given).filter(([, value]) => value !== ''));
-  const values = [
-    ...new Set(isBackup ? ofBackup : [...inConf, ...ofRegistry, ...(mode === 'deploy' ? ofVolume : [])]),
-  ].map(given);
+  const values = [...new Set(usesBucket ? ofBackup : [...inConf, ...ofRegistry, ...(appliesAll ? ofVolume : [])])].map(
+    given,
+  );
   const missing = values.filter(([, value]) => value === '').map(([name]) => name);
   const [first = ''] = missing;
   if (missing.length > 0) {
@@ -42,7 +42,7 @@ export function serviceSecrets(
       hint: `Set it; in a workflow, write \`${first}: \${{ secrets.${first} }}\` under \`env\` of the step that runs the Action.`,
     });
   }
-  const long = values.find(([name, value]) => !isBackup && inConf.includes(name) && /[\r\n\0]/.test(value));
+  const long = values.find(([name, value]) => !usesBucket && inConf.includes(name) && /[\r\n\0]/.test(value));
   if (long === undefined) return Object.fromEntries(values);
   throw new DeployError({
     code: 'E_INPUT',

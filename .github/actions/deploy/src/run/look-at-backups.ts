@@ -6,6 +6,7 @@ import { type Backup, begunIn } from '../starrocks/backup/manifest.ts';
 import { standingOf } from '../starrocks/backup/standing.ts';
 import { identityOf, withOwners } from '../starrocks/backup/whose-backup.ts';
 import { type VolumeSettings, volumeSettings } from '../starrocks/storage-volume.ts';
+import { VERBS } from '../verbs.ts';
 import { ageOfBackups, flawedBackup, lateBackups, unknownBackups } from '../verify/backups.ts';
 import type { Deviation } from '../verify/deviation.ts';
 import { unknown } from '../world/world.ts';
@@ -48,7 +49,7 @@ export async function lookAtBackups(
     if (!(error instanceof DeployError)) throw error;
     const { message, hint } = error.problem;
     // A person at a terminal may lack the keys. Where nobody looks, silence would pass for health.
-    return mode === 'drift'
+    return VERBS[mode].watchesDrift
       ? { advice: [], findings: [unknownBackups(backup, message, hint)] }
       : { advice: [`The age of the last backup is not known. ${message}`], findings: [] };
   }

@@ -112,24 +112,25 @@ function contract(desired: ClusterJson, { plan, before }: RunState): RowContract
 
 function outcome(options: Asked, state: RunState): RunOutcome {
   const { problems, findings, plan, records } = state;
+  const verb = VERBS[options.mode];
   if (state.ended !== null && problems.length === 0) return state.ended;
   const changed = records.some(record => record.outcome !== 'not-begun');
   const left = failed(state);
   const broken = findings.some(finding => finding.severity === 'error');
   const wrong = problems.length + left.length > 0 || broken;
   // A drift check has done its work if it found differences, however bad they are.
-  if (wrong && options.mode === 'drift' && state.world !== null) return 'differs';
+  if (wrong && verb.watchesDrift && state.world !== null) return 'differs';
   if (wrong && changed) return 'failed';
   const refused = plan !== null && plan.problems.length + left.length > 0;
   const now = plan?.waves.filter(wave => !wave.later).length ?? 0;
-  const stopped = options.mode !== 'plan' && now > 0 && !broken;
-  if (wrong) return VERBS[options.mode].kind !== 'observe' && (refused || stopped) ? 'refused' : 'failed';
+  const stopped = !verb.isPreview && now > 0 && !broken;
+  if (wrong) return verb.kind !== 'observe' && (refused || stopped) ? 'refused' : 'failed';
   if (state.waiting.length > 0 || findings.some(isLateBackup)) return 'differs';
   const drains = findings.some(finding => finding.kind === 'draining');
   if (changed) return drains ? 'draining' : 'changed';
   if (now > 0) return 'differs';
   if (drains || plan?.draining === true) return 'draining';
-  return options.mode === 'deploy' ? 'unchanged' : 'converged';
+  return verb.appliesAll ? 'unchanged' : 'converged';
 }
 
 const iso = (time: number | null): string | null => (time === null ? null : new Date(time).toISOString());

@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { addressRange } from '../report/address-range.ts';
+import { VERBS } from '../verbs.ts';
 import type { World } from '../world/world.ts';
 import type { RunOptions } from './run-state.ts';
 
@@ -9,7 +10,7 @@ export function oldComposeFiles(
   before: World | null,
 ): string[] {
   const files = new Map<string, string[]>();
-  for (const { address, deploy_dir } of mode === 'adopt' ? desired.cluster.hosts : []) {
+  for (const { address, deploy_dir } of VERBS[mode].intent === 'adopt' ? desired.cluster.hosts : []) {
     const machine = before?.hosts[address];
     const there = machine?.known === true ? machine.value.by_hand.flatMap(one => one.compose_file ?? []) : [];
     for (const file of new Set(there))

@@ -4,6 +4,7 @@ import { approvalOf, beyond } from '../plan/approval.ts';
 import { makePlan, type Plan } from '../plan/plan.ts';
 import { prove } from '../prove/prove.ts';
 import { checkSuccession } from '../repository/provenance.ts';
+import { VERBS } from '../verbs.ts';
 import type { World } from '../world/world.ts';
 import { requestedHosts } from './chosen-hosts.ts';
 import { notApproved } from './not-approved.ts';
@@ -28,7 +29,7 @@ async function checkMarkers(options: RunOptions, world: World): Promise<void> {
 
 /** Adopting compares the conf files of containers that a person started; no other run needs that. */
 export const asAdopted = ({ mode, desired }: RunOptions, world: World): World =>
-  mode === 'adopt' ? withConfDifferences(desired, world) : world;
+  VERBS[mode].intent === 'adopt' ? withConfDifferences(desired, world) : world;
 
 /** Returns true if main has a newer commit than the one that was approved. */
 export const isSuperseded = ({ approved, desired }: RunOptions, plan: Plan): boolean =>

@@ -66,7 +66,8 @@ async function carryOut(run: Run): Promise<void> {
   if (mode === 'diagnose') return;
   if (mode === 'logs') return learn(state, { logs: await collectLogs(options, machines) });
   if (mode === 'unlock') return learn(state, await unlock(options, machines, observed));
-  if (mode === 'drift' && isLocked(observed)) return void Object.assign(state, { ended: 'locked', problems: [] });
+  if (VERBS[mode].watchesDrift && isLocked(observed))
+    return void Object.assign(state, { ended: 'locked', problems: [] });
   const world = await withSettingDrift(options, machines, observed);
   learn(state, { before: world, world });
   if (VERBS[mode].kind !== 'observe') {
@@ -98,7 +99,7 @@ async function deploy(run: Run, world: World): Promise<boolean> {
     return false;
   }
   learn(state, { waiting: plan.waiting, problems: withoutConsequences(plan.problems, state.problems) });
-  if (!mayAct) return mode === 'drift' && !dryRun;
+  if (!mayAct) return VERBS[mode].watchesDrift === true && !dryRun;
   if (acts && plan.problems.length === 0) {
     learn(state, { problems: await act(run, before, plan) });
     if (!isLed(world) && (await moreLeave(options, state.world))) {

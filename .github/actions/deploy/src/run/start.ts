@@ -121,7 +121,7 @@ export const prepareWithoutSql = (input: RunInput, env: Env): Promise<RunOptions
 
 function databasesOf({ mode, databases = '' }: RunInput): string[] {
   const names = listedIn(databases);
-  if (names.length === 0 || mode === 'backup' || mode === 'restore') return names;
+  if (names.length === 0 || VERBS[mode].usesBucket) return names;
   throw new DeployError({
     code: 'E_INPUT',
     message: `${mode} is not about single databases.`,
@@ -202,7 +202,7 @@ export function reasonOf({ mode, reason, dryRun, approved }: RunInput, env: Env)
   const why = reason.trim();
   if (why !== '') return why;
   // The commit explains a deploy of main. A run without an approval that a person starts in a workflow is a repair.
-  const byHand = mode === 'deploy' && approved === '' && env['GITHUB_EVENT_NAME'] === 'workflow_dispatch';
+  const byHand = VERBS[mode].appliesAll && approved === '' && env['GITHUB_EVENT_NAME'] === 'workflow_dispatch';
   if (dryRun || !(byHand || VERBS[mode].needsReason)) return null;
   throw new DeployError({
     code: 'E_NO_REASON',
