@@ -29,17 +29,13 @@ describe('a question in a terminal where nobody is', () => {
   it('is a no when the input has ended', async () => {
     terminal.keyboard.end();
     expect(await module.askYesNo('Do this?')).toBe(false);
-    expect(terminal.said).toBe(
-      'Do this? [y/N] \nThe input ended before an answer. Give --yes where nobody can answer.\n',
-    );
+    expect(terminal.said).toMatchSnapshot();
   });
 
   it('for a secret ends too when the input has ended, which a terminal shows as NUL', async () => {
     terminal.keyboard.write('\0');
     expect(await module.askHidden('Passphrase: ', 'SSH_PASSPHRASE')).toBeNull();
-    expect(terminal.said).toBe(
-      'Passphrase: \nThe input ended before an answer. Give SSH_PASSPHRASE where nobody can answer.\n',
-    );
+    expect(terminal.said).toMatchSnapshot();
   });
 });
 

@@ -184,14 +184,7 @@ test('secrets stay out of git, and what has no key is named', () => {
   );
   expect(body(text)).toContain('default_replication_num: 1\n');
   expect(body(text)).toContain('    folders:\n      fe_meta: /data/fe/meta\n');
-  expect(notes).toEqual([
-    'JVM options of the FE on 10.0.0.11 hold a secret or a variable, and were left out.',
-    'The folder /opt/starrocks/be/storage of the BE on 10.0.0.11 lies inside its container, and is lost with it.',
-    'The container sr on 10.0.0.11 mounts /opt/starrocks/fe/lib, which cluster.yaml cannot.',
-    'The image starrocks/be-ubuntu:latest names no exact release, and was left out.',
-    '`default_replication_num` is 1 and not 3, because only 1 machine has a BE.',
-    'Give the deploy the secrets of the FEs as SSL_KEYSTORE_PASSWORD, AWS_SECRET_ACCESS_KEY.',
-  ]);
+  expect(notes).toMatchSnapshot();
   expect(errors(text)).toEqual([]);
 });
 

@@ -32,36 +32,18 @@ test.each<[string, ClusterSeen, string[]]>([
       ],
       backends: [...three.backends.slice(0, 2), backend('10.0.0.13', { alive: false, err_msg: 'Unmatched token. ' })],
     },
-    [
-      'bad fe-down: The FE on 10.0.0.13 is down, last seen 2026-12-18 03:54:31 UTC.',
-      'bad be-down: The BE on 10.0.0.13 is down, last seen 2026-12-18 03:54:31 UTC: Unmatched token.',
-      'warning no-password: root logs in without a password, from every machine that reaches the FEs.',
-    ],
+    ['bad fe-down', 'bad be-down', 'warning no-password'],
   ],
-  ['four voters', cluster(4, {}, 4), ['warning fe-count: 4 voting FEs bear no more failures than 3.']],
+  ['four voters', cluster(4, {}, 4), ['warning fe-count']],
   [
     'a disk beyond both limits of StarRocks refuses loads',
     withDisk({ used_percent: 95.1, free: '99.000 GB' }),
-    [
-      'bad disk-full: The disk /data2 of the BE on 10.0.0.12 is 95 % full, with 99.000 GB free: StarRocks refuses loads.',
-    ],
+    ['bad disk-full'],
   ],
-  [
-    'a large disk has space left at 96 %',
-    withDisk({ used_percent: 96, free: '1.400 TB' }),
-    ['warning disk-filling: The disk /data2 of the BE on 10.0.0.12 is 96 % full, with 1.400 TB free.'],
-  ],
+  ['a large disk has space left at 96 %', withDisk({ used_percent: 96, free: '1.400 TB' }), ['warning disk-filling']],
   ['from 4.0 on, a cache fills nine tenths of a disk', withDisk({ used_percent: 89 }), []],
-  [
-    'before 4.0 nothing but data does',
-    withDisk({ used_percent: 89 }, '3.5.20-1234567'),
-    ['warning disk-filling: The disk /data2 of the BE on 10.0.0.12 is 89 % full, with 1.234 TB free.'],
-  ],
-  [
-    'a disk that StarRocks has given up',
-    withDisk({ state: 'OFFLINE' }),
-    ['bad disk-broken: The disk /data2 of the BE on 10.0.0.12 is OFFLINE.'],
-  ],
+  ['before 4.0 nothing but data does', withDisk({ used_percent: 89 }, '3.5.20-1234567'), ['warning disk-filling']],
+  ['a disk that StarRocks has given up', withDisk({ state: 'OFFLINE' }), ['bad disk-broken']],
   [
     'settings that one FE has alone; folders and addresses are its own',
     {
@@ -72,10 +54,7 @@ test.each<[string, ClusterSeen, string[]]>([
         '10.0.0.13': fe({ meta_dir: '/c', ssl_keystore_password: 'two' }),
       },
     },
-    [
-      'warning fe-settings: FEs differ in qe_max_connection: 4096, but 1024 on 10.0.0.12.',
-      'warning fe-settings: FEs differ in ssl_keystore_password: a secret, but a secret on 10.0.0.13.',
-    ],
+    ['warning fe-settings', 'warning fe-settings'],
   ],
   [
     'two BEs of one machine are told apart by their port',
@@ -84,7 +63,7 @@ test.each<[string, ClusterSeen, string[]]>([
       backends: [...three.backends, backend('10.0.0.13', { id: '2', heartbeat_port: 9051 })],
       be_settings: known({ 2: { mem_limit: '40%', be_port: '9061' } }),
     },
-    ['warning be-settings: BEs differ in mem_limit: the default, but 40% on 10.0.0.13:9051.'],
+    ['warning be-settings'],
   ],
   [
     'two releases: settings are compared within each',
@@ -93,8 +72,9 @@ test.each<[string, ClusterSeen, string[]]>([
       backends: [backend('10.0.0.11', { version: '4.0.16-1234567' }), ...three.backends.slice(1)],
       be_settings: known({ 10011: { mem_limit: '40%' } }),
     },
-    ['warning mixed-releases: The nodes run 2 releases: 4.1.8 on 10.0.0.11–13; 4.0.16 on 10.0.0.11.'],
+    ['warning mixed-releases'],
   ],
 ])('%s', (_name, seen, wanted) => {
-  expect(told(seen)).toEqual(wanted);
+  expect(findings(seen).map(({ level, code }) => `${level} ${code}`)).toEqual(wanted);
+  expect(told(seen)).toMatchSnapshot();
 });

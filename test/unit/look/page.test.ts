@@ -12,25 +12,7 @@ const widest = (text: string): number => Math.max(...text.split('\n').map(width)
 
 test('three machines fit on a screen, with what the next release asks for', () => {
   const seen = cluster(3, { fe_settings: { '10.0.0.12': unknown('10.0.0.12:9030 cannot be reached') } });
-  expect(shown(seen)).toBe(`StarRocks 4.1.8 at 10.0.0.11:9030: 3 FEs, 3 BEs; all run.
-
-MACHINE    FE        BE  RELEASE  DISK  IF IT FAILS
-10.0.0.11  leader    1   4.1.8    41 %  2 to 3 s without a leader
-10.0.0.12  follower  1   4.1.8    41 %  nothing stops
-10.0.0.13  follower  1   4.1.8    41 %  nothing stops
-
-Releases
-  4.1.8 is the newest patch of 4.1.
-  The next series is 4.2, now at 4.2.0. Upgrade BEs first, then FEs, and the
-  leader last.
-  4.2 is built for Java 21, which its container images bring.
-  There is no way back from 4.2.0 to 4.1.8: once an FE runs 4.2.0, only 4.1.9
-  and later can read the metadata. No release of 4.1 that could read it is known
-  yet (4.1.9 is announced): wait for it, if you may want to go back.
-
-Not seen
-  settings of FEs on 10.0.0.12: 10.0.0.12:9030 cannot be reached.
-`);
+  expect(shown(seen)).toMatchSnapshot();
 });
 
 test('StarRocks without containers is not taken over, but the way is said', () => {
@@ -43,20 +25,7 @@ test('StarRocks without containers is not taken over, but the way is said', () =
     known({ facts: {}, root: true, nodes: [node('fe', unit), node('be', '')] } satisfies MachineSeen);
   const machines = { '10.0.0.11': machine('starrocks-fe.service'), '10.0.0.12': machine('starrocks-fe.service') };
   const text = page(assess(cluster(3), machines), 'never');
-  expect(text.slice(text.indexOf('From processes'))).toBe(`From processes to containers
-  1. Write its cluster.yaml with \`npm run import -- --from 10.0.0.11:9030\`, then
-     run \`npm run compile\` and \`npm run trust\`.
-  2. Install Docker Engine on the machines: \`npm run doctor\` says what else is
-     missing.
-  3. Go on with one machine after the other, the leader's last: 10.0.0.12,
-     10.0.0.11.
-  4. Stop StarRocks there for good: \`sudo systemctl disable --now
-     starrocks-fe.service\`; \`/home/sr/be/bin/stop_be.sh -g\`.
-  5. Run \`npm run deploy -- --hosts ADDRESS\`. It starts containers on the same
-     data.
-  6. Look again before you go on to the next machine: \`npm run look --
-     10.0.0.11:9030\` must say that all run.
-`);
+  expect(text.slice(text.indexOf('From processes'))).toMatchSnapshot();
 });
 
 test('without a majority, an FE that does not answer is unknown, whatever the asked one remembers', () => {
@@ -73,16 +42,7 @@ test('without a majority, an FE that does not answer is unknown, whatever the as
 test('thirty machines that are alike take a line for each kind', () => {
   const seen = cluster(30);
   const one = { ...seen, backends: seen.backends.map((row, at) => (at === 20 ? { ...row, alive: false } : row)) };
-  expect(shown(one).split('\n').slice(2, 10)).toEqual([
-    'MACHINE                  FE        BE    RELEASE  DISK  IF IT FAILS',
-    '10.0.0.11                leader    1     4.1.8    41 %  2 to 3 s without a',
-    '                                                        leader',
-    '10.0.0.12–13             follower  1     4.1.8    41 %  nothing stops',
-    '10.0.0.14–30 and 9 more            1     4.1.8    41 %  nothing stops',
-    '10.0.0.31                          down  4.1.8          it is down already',
-    '',
-    '✗ The BE on 10.0.0.31 is down, last seen 2026-12-18 03:54:31 UTC.',
-  ]);
+  expect(shown(one).split('\n').slice(2, 10)).toMatchSnapshot();
 });
 
 test('no line is wider than 80 columns, and names of tables cannot act on the terminal', () => {

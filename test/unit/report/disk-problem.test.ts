@@ -13,14 +13,10 @@ function thrown(work: () => unknown): unknown {
 
 describe('what the own disk refuses', () => {
   it('is told by the path and the reason', () => {
-    expect(diskProblem(thrown(() => readFileSync('/nowhere/cluster.yaml')))?.message).toBe(
-      '/nowhere/cluster.yaml cannot be read or written here: there is no such file or folder.',
-    );
-    expect(diskProblem(thrown(() => writeFileSync('/', 'x')))?.message).toBe(
-      '/ cannot be read or written here: it is a folder.',
-    );
+    expect(diskProblem(thrown(() => readFileSync('/nowhere/cluster.yaml')))?.message).toMatchSnapshot();
+    expect(diskProblem(thrown(() => writeFileSync('/', 'x')))?.message).toMatchSnapshot();
     const loop = Object.assign(new Error('x'), { code: 'ELOOP', path: '/a', syscall: 'open' });
-    expect(diskProblem(loop)?.message).toBe('/a cannot be read or written here: open says ELOOP.');
+    expect(diskProblem(loop)?.message).toMatchSnapshot();
   });
 
   it('is not made of a defect of ours', () => {

@@ -61,7 +61,10 @@ describe('generated/', () => {
 
   it('that somebody edited, with the file', async () => {
     appendFileSync(at('generated/hosts/192.0.2.1/conf/fe/fe.conf'), 'qe_max_connection = 1\n');
-    expect(await refused()).toMatchSnapshot({ code: 'E_STALE_GENERATED' });
+    expect(await refused()).toMatchSnapshot({
+      code: 'E_STALE_GENERATED',
+      message: '~/generated/hosts/192.0.2.1/conf/fe/fe.conf is not what the compiler wrote.',
+    });
   });
 
   it('that is not what cluster.yaml compiles to', async () => {

@@ -137,11 +137,7 @@ describe('a user who may not see everything', () => {
   });
 
   test('is told which right is missing if there are too many tables for that', async () => {
-    expect((await survey({ tables: 2 }, null, 'ops')).thin_tables).toEqual({
-      known: false,
-      reason:
-        '3 tables are too many to ask for one by one, and ops may not list them all: log in as root, or as a user with the role db_admin',
-    });
+    expect((await survey({ tables: 2 }, null, 'ops')).thin_tables).toMatchSnapshot({ known: false });
     answer('SELECT is_role', roles(true));
     expect((await survey({ tables: 2 }, null, 'ops')).thin_tables.known).toBe(true);
   });
@@ -149,10 +145,7 @@ describe('a user who may not see everything', () => {
   test('does not take a hidden storage volume for a missing one', async () => {
     answer('ADMIN SHOW', config({ run_mode: 'shared_data' }));
     answer('SHOW STORAGE VOLUMES', []);
-    expect((await survey({}, null, 'ops')).volume).toEqual({
-      known: false,
-      reason: "ops sees no default volume: `GRANT USAGE ON ALL STORAGE VOLUMES TO USER 'ops'`",
-    });
+    expect((await survey({}, null, 'ops')).volume).toMatchSnapshot({ known: false });
   });
 });
 
@@ -207,7 +200,7 @@ test('a big cluster is asked for less, and the answer says so', async () => {
   }));
   answer('SHOW BACKENDS', many);
   const seen = await survey({ replicas: 4999, backends: 2, tables: 2, settings: 3, frontends: 1 });
-  expect(seen.tablets).toEqual({ known: false, reason: '5000 replicas are too many to count without load' });
+  expect(seen.tablets).toMatchSnapshot({ known: false });
   expect(Object.entries(seen.disks).flatMap(([id, { known }]) => (known ? [id] : []))).toEqual(['3', '4']);
   expect(seen.thin_tables).toMatchObject({ value: { one_replica: ['shop.t0'], cut: true } });
   expect(seen.be_settings.known).toBe(false);
