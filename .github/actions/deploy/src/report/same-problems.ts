@@ -1,21 +1,6 @@
-import type { Problem } from '../error.ts';
 import { groupBy } from '../group-by.ts';
 import { addressAt, withoutAddress } from './address-in-text.ts';
 import { addressRange } from './address-range.ts';
-
-/** A problem and all machines that have it. */
-interface SharedProblem {
-  /** The problem of the first machine. */
-  readonly problem: Problem;
-  /** [] if the problem is about no machine. */
-  readonly hosts: readonly string[];
-}
-
-/** Joins problems that differ only in the machine's address. */
-export function sameProblems(all: readonly Problem[]): SharedProblem[] {
-  const groups = groupBy(all, ({ code, host, step, message }) => keyWithoutHost(`${code} ${step} ${message}`, host));
-  return [...groups.values()].map(group => ({ problem: group[0], hosts: group.flatMap(({ host }) => host ?? []) }));
-}
 
 /**
  * Joins sentences that differ only in the machine's address: `… on 10.0.0.11 … The same on 10.0.0.12–13.`
