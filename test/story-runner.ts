@@ -14,6 +14,7 @@ export function independentTests(): void {
 /**
  * Runs each file of test/e2e as a story, in which a test continues from the state that the tests before it have left.
  * A chosen test (`-t`, `.only`, `FILE:LINE`) brings these tests along, and fails at once unless they have all passed.
+ * @public vitest.config.ts names it by its path
  */
 export default class StoryRunner extends TestRunner {
   readonly #skippedInSource = new WeakSet<RunnerTask>();
