@@ -14,7 +14,7 @@ export interface Compiled {
   readonly files: ReadonlyMap<string, EmittedFile> | null;
   readonly clusterJson: ClusterJson | null;
   readonly diagnostics: readonly Diagnostic[];
-  /** The parts of the file that the compiler read in their clean form. */
+  /** The values and characters that were written in another form, each with the clean form that was read instead. */
   readonly taken: readonly Taken[];
 }
 
@@ -22,11 +22,12 @@ export interface Compiled {
  * Compiles a cluster file without clock, environment, network or randomness: the same input gives the same bytes on any
  * machine.
  * @param input.file name of the cluster file, for the diagnostics
- * @param input.previous text of the previous cluster.json, or null; a port that it assigned stays
- * @param input.tried whether nothing was deployed with the ports of `previous`
- * @param input.previousFile name of that file, for the diagnostics
+ * @param input.previous text of the previous cluster.json, or null; services keep the ports that it assigned
+ * @param input.tried true if the ports of `previous` were never deployed, so they may still change
+ * @param input.previousFile name of the previous cluster.json, for the diagnostics
  * @param input.digests text of the previous digests.txt, or null; a service that needs no restart keeps its digest
- * @param input.conf returns the lines of all previous conf and Compose files; a secret that is in git already only warns
+ * @param input.conf returns the text of all previous conf and Compose files; a secret that is already in them is
+ *   a warning instead of an error
  * @param input.others the other clusters of the repository, which must not claim the same machines
  * @returns the compiled files, or null and the errors
  * @throws if a shell, Compose or StarRocks would read a value as syntax, which means that a rule is missing

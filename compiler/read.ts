@@ -39,11 +39,11 @@ import { parse } from './source/parse.ts';
 export interface ReadCluster {
   /** null if any diagnostic is an error. */
   readonly cluster: Cluster | null;
-  /** The file in its clean form, beside a cluster. */
+  /** The parsed file with every value in its clean form. Present only if `cluster` is not null. */
   readonly root?: Node;
   /** In the order of the file. */
   readonly diagnostics: Diagnostic[];
-  /** The parts of the file that the compiler read in their clean form. */
+  /** The values and characters that were written in another form, each with the clean form that was read instead. */
   readonly taken: readonly Taken[];
 }
 
@@ -52,8 +52,9 @@ export interface ReadCluster {
  * @param input.file name of the file, for the diagnostics
  * @param input.text the file; pass bytes if it comes from a disk, because only they show a wrong encoding
  * @param input.previous parsed JSON of the previous cluster.json, or undefined; only its ports are read
- * @param input.tried whether nothing was deployed with these ports
- * @param input.conf returns the lines of all conf files of the last compile: a secret that is there only warns
+ * @param input.tried true if the ports of `previous` were never deployed, so they may still change
+ * @param input.conf returns the text of all previous conf and Compose files; a secret that is already in them is
+ *   a warning instead of an error
  * @param input.others the other clusters of the repository, which must not claim the same machines
  */
 export function readCluster(input: {
@@ -141,7 +142,7 @@ function clusterOf(draft: Draft, ports: PortAnswer): Cluster {
           draft.images[kind] === undefined ? [[kind, usual(named[kind])]] : [],
         ),
       ),
-      // Mirrors have the images that Docker Hub itself keeps under this name.
+      // A mirror keeps Docker Hub's official images under `library/`.
       haproxy:
         draft.images.haproxy === undefined && registry !== null ? usual(`library/${named.haproxy}`) : named.haproxy,
     },
@@ -190,7 +191,7 @@ function beOf(host: DraftHost, be: DraftBe, ports: Be['ports'], share: MemoryPla
     cpuset: cpuset?.value ?? null,
     memory_nodes: (memory_nodes ?? host.resources.memory_nodes)?.value ?? null,
     storage: (storage.length > 0 ? storage : [undefined]).map((folder, position) => ({
-      // To name the default folder changes nothing: the state of the BE stays beside it.
+      // Naming the default folder explicitly must change nothing, or the state folder of the BE would move.
       path:
         position === 0 && folder?.path.value === defaultStorage(host.deploy_dir.value, index)
           ? null

@@ -4,7 +4,7 @@ import { sha256 } from '../emit/sha256.ts';
 import type { ClientProxy, Cluster } from '../model/cluster.ts';
 import followLoads from '../scripts/follow-loads.lua';
 
-/** Only the machine itself reaches it, and no other program listens there. */
+/** The loopback address of HAProxy's health check. No other program listens on it. */
 const HEALTH_ADDRESS = '127.0.0.112';
 
 /** Where HAProxy tells keepalived whether it can serve clients. */
@@ -35,7 +35,7 @@ export function haproxyConfig({ hosts, fe_ports }: Cluster, own: string, proxy: 
   const names = hosts
     .filter(host => isName(host.address) && (host.fe !== null || host.be.length > 0))
     .map(({ address: name }) => `  server ${name} ${hostPort(name, health)}\n`);
-  // A machine may find a loopback address for its own name.
+  // With a host name, listen on all addresses: the machine may resolve its own name to a loopback address.
   const listen = isName(own) ? '' : own;
   // With `transparent`, HAProxy listens on an address that the machine does not have yet (IP_FREEBIND, without a capability).
   const binds = (at: number): string =>

@@ -17,11 +17,11 @@ export const keepalivedServices = ({ proxy }: Host): (readonly [ToolName, Compos
         [
           NAME,
           {
-            // It sets an address, and sends VRRP and ARP. Its folders may belong to the SSH user.
+            // keepalived sets an address, and sends VRRP and ARP packets. Its folders may belong to the SSH user.
             ...confined('keepalived', 'NET_ADMIN', 'NET_RAW'),
             restart: 'unless-stopped',
             ...logAndLabels(NAME, 'KEEPALIVED'),
-            // keepalived has no official image, and the others each start in a way of their own.
+            // keepalived has no official image, and the unofficial ones have different entrypoints.
             entrypoint: ['sh', `${CONFIG}/keepalived.sh`],
             command: [TOOL_DATA.keepalived, proxy.address],
             tmpfs: ['/run'],
@@ -30,13 +30,14 @@ export const keepalivedServices = ({ proxy }: Host): (readonly [ToolName, Compos
         ],
       ];
 
-/** Returns the files that it mounts. It reads `settings` again whenever that changes. */
+/** Returns the files that keepalived mounts. Its container rereads `settings` whenever that file changes. */
 export function keepalivedFiles({ address: own, proxy }: Host): MountedFile[] {
   if (proxy === null || proxy.address === null) return [];
   const settings = {
     own,
     others: proxy.hosts.filter(host => host !== own).join(' '),
-    // Machines of one priority would take a free address at the same moment. 255 means that a machine owns it.
+    // Priorities must differ, or machines would take a free address at the same moment. VRRP reserves 255 for the owner
+    // of an address.
     priority: Math.max(1, 250 - 20 * proxy.hosts.indexOf(own)),
     health: healthUrl(proxy),
   };

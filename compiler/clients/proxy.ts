@@ -16,7 +16,7 @@ const CONFIG = '/usr/local/etc/haproxy';
 /** On some machines, Docker starts no container with more open files than `ulimits` says. */
 const files = ({ nofile }: Host['ulimits']): number => Math.min(50_000, nofile);
 
-/** Returns the container to which clients connect; none on other hosts. */
+/** Returns the HAProxy service of the host; none if the host is not in `clients.hosts`. */
 export const proxyServices = ({ proxy, ulimits }: Host): (readonly [ToolName, ComposeService])[] =>
   proxy === null
     ? []
@@ -29,19 +29,19 @@ export const proxyServices = ({ proxy, ulimits }: Host): (readonly [ToolName, Co
             ...logAndLabels(NAME, 'HAPROXY'),
             command: ['sh', `${CONFIG}/haproxy.sh`, TOOL_DATA.haproxy],
             ulimits: { nofile: { soft: files(ulimits), hard: files(ulimits) } },
-            // Open connections may finish their work. Those of a pool never end by themselves.
+            // Let open connections finish their work, but not for long: pooled connections never close by themselves.
             stop_grace_period: '30s',
             volumes: [`./conf/haproxy:${CONFIG}:ro`, `./data/haproxy:${TOOL_DATA.haproxy}`],
           },
         ],
       ];
 
-/** Returns the files that it mounts. HAProxy reads those without a service again whenever they change. */
+/** Returns the files that HAProxy mounts. Those that name no service are reloaded on a change, without a restart. */
 export function proxyFiles(cluster: Cluster, { address: own, proxy }: Host): MountedFile[] {
   if (proxy === null) return [];
 
-  // Without others, HAProxy closes its connections when it stops. It must do so before the address moves: afterwards, their
-  // clients would wait for ever for an answer.
+  // With a moving address, list no other proxies, so that HAProxy closes its connections when it stops. It must do so
+  // before the address moves, or their clients would wait for ever for an answer.
   const others = proxy.address === null ? proxy.hosts.filter(host => host !== own) : [];
   return [
     mountedFile('conf/haproxy/follow-loads.lua', followLoads),

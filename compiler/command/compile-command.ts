@@ -23,7 +23,7 @@ interface CompileOptions {
   readonly check?: boolean;
   readonly json?: boolean;
   readonly watch?: boolean;
-  /** Says in one line what was written. */
+  /** Prints one summary line instead of the list of changed files. */
   readonly brief?: boolean;
 }
 
@@ -63,7 +63,9 @@ function runCompile(options: CompileOptions): number {
   return 0;
 }
 
-/** Reads what else decides whether a cluster file compiles: its compiled folder, and the other clusters. */
+/**
+ * Reads the inputs of a compile other than the cluster file: the previous output, and the repository's other clusters.
+ */
 export function lastCompile({
   cluster,
   out,

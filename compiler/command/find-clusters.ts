@@ -18,7 +18,7 @@ export interface ClusterPlace {
 
 const FOLDERS = 'clusters';
 const FILE = 'cluster.yaml';
-/** A file that others write, and that is read where the one above is not there. */
+/** The other common spelling, which is read if there is no cluster.yaml. */
 const SHORT = 'cluster.yml';
 
 /** Tells whether a path in a repository is that of a cluster file. */

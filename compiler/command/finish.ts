@@ -1,4 +1,4 @@
-/** How a command of the compiler reads files, and ends. */
+/** Input and output of the compiler's commands: files, messages and the exit code. */
 import { readFileSync } from 'node:fs';
 
 /** A mistake of the user: the command prints the message without a stack trace. */

@@ -32,7 +32,7 @@ function runFormat({ cluster, check }: FormatOptions): number {
   return 0;
 }
 
-/** Prints the errors, and returns the last sentence. */
+/** Prints the errors, and returns the refusal that ends the command. */
 function refusal(file: string, formatted: Exclude<Formatted, { outcome: 'proven' }>): Refusal {
   if (formatted.outcome === 'would differ')
     return new Refusal(

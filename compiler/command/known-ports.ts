@@ -3,15 +3,15 @@ import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve, sep } from 'node:path';
 import { readPrevious } from '../contract/read-previous.ts';
 
-/** As readPrevious has checked it. */
+/** The part of cluster.json that `readPreviousClusterJson` has validated. */
 interface Ports {
   fe_ports: object;
   hosts: { address: string; be: { index: number | string; ports: object }[] }[];
 }
 
 /**
- * Returns the cluster.json of the last compile with the ports that the main branch has. A port that somebody has only
- * tried, and whose line is gone again, must not stay: nothing was deployed with it.
+ * Returns the cluster.json of the last compile with the ports that the main branch has. A port that was only tried
+ * locally and then removed from cluster.yaml must not be kept, because it was never deployed.
  * @param file path of that cluster.json
  * @param text null if there is none
  */
@@ -30,8 +30,8 @@ export function withKnownPorts(file: string, text: string | null): string | null
 }
 
 /**
- * Whether the ports of the last compile were only tried, because no commit holds that file yet. A git that is missing or
- * refuses to answer says nothing.
+ * Whether the ports of the last compile can still change, because the file is outside any repository or in one without
+ * a commit. Returns false if git is missing or refuses to answer.
  */
 export function isFirstDraft(file: string): boolean {
   const folder = dirname(resolve(file));

@@ -13,7 +13,10 @@ type Env = Readonly<Record<string, string | undefined>>;
 /** Each name that npm knows or finds in its settings, with its value; the flags of this command line are not among them. */
 type Settings = Readonly<Record<string, unknown>>;
 
-/** A setting may make a command do less. All else must be typed: a line in an .npmrc must not confirm a deploy. */
+/**
+ * The options that may come from npm's configuration, because they make a command do less. All others must be typed: a
+ * line in an .npmrc must not confirm a deploy.
+ */
 const MAY_BE_SET = new Set(['dry-run', 'hosts', 'service']);
 
 /** Returns the arguments of this process and the flags that npm kept. Ends the process if their meaning is unclear. */
@@ -59,7 +62,7 @@ export function withNpmFlags(program: Command, words: readonly string[], env: En
   return passesOn(command) ? [...words.slice(0, 1), ...kept, ...words.slice(1)] : [...words, ...kept];
 }
 
-/** All behind its first argument is a command line for another program. Commander does not tell what it was told. */
+/** Whether everything after the command's first argument goes to another program. Commander has no getter for this. */
 const passesOn = (command: Command): boolean =>
   (command as { readonly _passThroughOptions?: boolean })._passThroughOptions === true;
 
@@ -133,7 +136,10 @@ function commandIn(command: Command, env: Env, words: readonly string[]): string
 
 const quoted = (word: string): string => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);
 
-/** Asks npm, which alone knows its names and files. Where it does not answer, all of its variables are settings. */
+/**
+ * Asks npm for its configuration. If npm does not answer, all `npm_config_` variables count as configuration, and none
+ * as a typed flag.
+ */
 function askNpm(ours: readonly string[]): Settings {
   const typed = flagsOf(process.env).filter(([name]) => nearest(name, ours) !== undefined);
   const others = { ...process.env };

@@ -1,18 +1,17 @@
 /*
- * The address of a machine is what the other machines of its cluster call it, and what StarRocks registers its nodes by: an
- * IPv4 or IPv6 address, or a host name in a cluster that StarRocks calls one in FQDN mode. StarRocks compares it as text,
- * and so does everybody here.
+ * A machine's address is how the other machines reach it, and how StarRocks registers its nodes: an IPv4 address, an
+ * IPv6 address, or a host name (StarRocks' FQDN mode). StarRocks compares addresses as text, and so does this program.
  */
 
 const label = '[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?';
 const name = new RegExp(`^(?=.{1,253}$)(${label}\\.)*${label}$`);
-/** Whether a line of /etc/hosts can have this name. */
+/** Whether the text is a valid host name for /etc/hosts. */
 export const isHostName = (text: string): boolean => name.test(text);
 
-/** Whether an address that StarRocks or cluster.yaml has is a name. */
+/** Whether a valid address is a host name rather than an IP address. */
 export const isName = (address: string): boolean => !/^[\d.]+$|:/.test(address);
 
-/** Whether an address that StarRocks or cluster.yaml has is one of IPv6. */
+/** Whether a valid address is an IPv6 address. */
 export const isIpv6 = (address: string): boolean => address.includes(':');
 
 const byte = '(25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
@@ -35,13 +34,13 @@ export const shortIpv6 = (text: string): string | undefined =>
     ? new URL(`http://[${text}]`).hostname.slice(1, -1)
     : undefined;
 
-/** Returns the address as it stands in a URL, or in front of a port. */
+/** Puts an IPv6 address in brackets, for a URL or before a port. Other addresses stay as they are. */
 export const bracketed = (address: string): string => (isIpv6(address) ? `[${address}]` : address);
 
 /** Returns `10.0.0.1:9030` or `[fd00::1]:9030`, as StarRocks, URLs and people write it. */
 export const hostPort = (address: string, port: number): string => `${bracketed(address)}:${port}`;
 
-/** Splits what `hostPort` writes; the host keeps its brackets. Without them, the end of an IPv6 address is no port. */
+/** Splits `host:port`; an IPv6 host keeps its brackets. An IPv6 address without brackets never has a port. */
 export function splitPort(text: string): { readonly host: string; readonly port: string | undefined } {
   const [, host = text, port] = /^([^:]+|.*\]):(\d+)$/.exec(text) ?? [];
   return { host, port };
@@ -61,5 +60,5 @@ export function hostFile(path: string): { readonly address: string; readonly pat
     : { address: folder.replaceAll('+', ':'), path: below };
 }
 
-/** Sorts addresses by their numbers, and names as people count: `db-9` stands before `db-10`. */
+/** Compares addresses and names in natural order: `db-9` comes before `db-10`. */
 export const { compare: inOrder } = new Intl.Collator('en', { numeric: true });

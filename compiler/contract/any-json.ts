@@ -1,6 +1,6 @@
 /** Reads JSON whose form is not checked, such as the cluster.json of another release. */
 
-/** Returns undefined if the value is no object, or lacks the key. */
+/** Returns the value of a key, or undefined if `value` is not an object or lacks the key. */
 export function field(value: unknown, name: string): unknown {
   return typeof value === 'object' && value !== null && Object.hasOwn(value, name)
     ? (value as Record<string, unknown>)[name]

@@ -4,5 +4,8 @@ const HOURS: Readonly<Record<string, number>> = { h: 1, d: 24, w: 7 * 24 };
 export const periodSeconds = (period: string): number =>
   Number.parseInt(period, 10) * (HOURS[period.slice(-1)] ?? 24) * 3600;
 
-/** Returns from which age on a backup is late. It takes hours, and GitHub starts schedules late. */
+/**
+ * Returns the age at which a backup is overdue. The margin allows for backups that take hours, and for GitHub, which
+ * starts scheduled workflows late.
+ */
 export const lateAfterSeconds = (period: string): number => 1.5 * periodSeconds(period);

@@ -15,10 +15,13 @@ import type {
 /** `starrocks-be-1` … are further BE instances of a host, and `starrocks-cn` is its compute node. */
 export type ServiceName = 'starrocks-fe' | 'starrocks-be' | `starrocks-be-${number}` | 'starrocks-cn' | ToolName;
 
-/** Programs that watch the cluster. */
+/** The monitoring tools. */
 export type MonitoringKind = 'prometheus' | 'alertmanager' | 'grafana';
 
-/** Programs beside the cluster, which works without them. Clients reach it through HAProxy, at the address that keepalived moves. */
+/**
+ * Optional programs that run next to StarRocks: the monitoring tools, HAProxy for clients, and keepalived, which moves
+ * the clients' address between the HAProxy machines.
+ */
 export type ToolKind = MonitoringKind | 'haproxy' | 'keepalived';
 
 export type ToolName = `starrocks-${ToolKind}`;
@@ -71,8 +74,8 @@ interface Service {
   /** Further ports that the conf file opens, such as `arrow_flight_port`; absent if there are none. */
   readonly conf_ports?: Readonly<Record<string, number>>;
   /**
-   * Names of the run's environment variables, by the variables that the service needs with their values; absent if there
-   * are none.
+   * Maps each secret variable of the service to the environment variable of the run that holds its value. Absent if
+   * there are none.
    */
   readonly secrets?: Readonly<Record<string, string>>;
   /** NUMA nodes whose memory it may use, `0,2-3`; absent for all. */
@@ -95,12 +98,12 @@ export interface BeService extends Service {
   readonly mem_limit: string;
 }
 
-/** A service of the host's docker-compose.yml, with the labels that those of FE and BE have. */
+/** A tool in the host's docker-compose.yml. Its container has the same labels as an FE or BE. */
 export interface ToolService {
   readonly kind: ToolKind;
   readonly name: ToolName;
   readonly image: string;
-  /** As that of an FE or BE: only a changed digest restarts the container. */
+  /** As for an FE or BE, only a changed digest restarts the container. */
   readonly digest: string;
   /** The address that keepalived moves; absent for all other tools. */
   readonly moving_address?: string;
@@ -108,16 +111,16 @@ export interface ToolService {
   readonly port: number;
   /** Its other port, for HTTP; absent if it has none. */
   readonly http_port?: number;
-  /** Absolute path of its data on the machine, mounted where the image keeps it (`tool-data.ts`). */
+  /** Absolute path of its data folder on the machine. `TOOL_DATA_FOLDERS` says where the container mounts it. */
   readonly data: string;
 }
 
 export interface CompiledHost extends Pick<HostValues, 'maintenance' | 'deploy_dir'> {
   readonly address: string;
   readonly ssh: SshAccess;
-  /** The data of the machine's empty storage folders is lost for good. Absent if cluster.yaml does not say so. */
+  /** cluster.yaml confirms that the data of the machine's empty storage folders is lost for good. Absent otherwise. */
   readonly disks_lost?: true;
-  /** Data may move to the root disk. Absent if cluster.yaml does not say so. */
+  /** cluster.yaml allows data to move to the root disk. Absent otherwise. */
   readonly root_disk?: true;
   /** `labels.location`, as `key:value`. */
   readonly location: string | null;
@@ -136,18 +139,18 @@ export interface CompiledHost extends Pick<HostValues, 'maintenance' | 'deploy_d
   readonly tools?: readonly ToolService[];
 }
 
-/** A folder on object storage and the way in. `secrets` has names of the run's variables. */
+/** A folder on object storage, and how to log in. The values of `secrets` name environment variables of the run. */
 export interface Bucket extends Omit<SharedDataValues, 'location'> {
   readonly location: string;
 }
 
-/** Where backups go, how old the last ones may be, and how many stay. */
+/** Where backups go, how often they are made and test-restored, and how many are kept. */
 export interface Backups extends Bucket, Pick<BackupValues, 'every' | 'prove' | 'keep'> {
-  /** Absent for all. */
+  /** The databases to back up; absent for all of them. */
   readonly databases?: readonly string[];
 }
 
-/** Logs in to a registry for each pull. */
+/** The registry login that is used for each pull. */
 export interface RegistryLogin {
   /** Host and port as image names have them; `docker.io` for Docker Hub. */
   readonly registry: string;
@@ -177,7 +180,7 @@ export interface ClusterJson extends Pick<ClusterValues, 'default_replication_nu
   readonly variables?: Readonly<Record<string, string>>;
   /** The runner sends the machines their images. Absent if they pull them themselves. */
   readonly images_over_ssh?: true;
-  /** Absent if machines pull as whom they are logged in. */
+  /** Absent if the machines pull with their own Docker login. */
   readonly registry_login?: RegistryLogin;
   /** For how long StarRocks waits for a BE that is down before it copies its tablets. Absent for 900. */
   readonly be_awaited_seconds?: number;

@@ -5,6 +5,9 @@ export const plural = (count: number, one: string, many = `${one}s`): string => 
 export const enumerated = (words: readonly string[]): string =>
   words.length < 2 ? words.join('') : `${words.slice(0, -1).join(', ')} and ${words.at(-1)}`;
 
-/** Returns `a, b and 3 more`. @param most the words that are shown */
+/**
+ * Returns `a, b and 3 more`.
+ * @param most how many words are shown
+ */
 export const someNames = (words: readonly string[], most: number): string =>
   `${words.slice(0, most).join(', ')}${words.length > most ? ` and ${words.length - most} more` : ''}`;

@@ -18,7 +18,7 @@ export interface Finding extends Reason {
   readonly related?: readonly { readonly at: Span; readonly message: string }[];
 }
 
-/** Returns the finding with all its places moved. */
+/** Returns the finding with `moved` applied to its own span and to the related ones. */
 export const findingAt = (one: Finding, moved: (at: Span) => Span): Finding => ({
   ...one,
   at: moved(one.at),

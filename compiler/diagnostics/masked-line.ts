@@ -1,7 +1,7 @@
 /**
- * A secret that somebody wrote into the file must not reach the logs too. A broken line does not tell where a secret ends, so
- * everything behind the first one of a line is masked. Diagnostics alone do not find them all: a file that is not YAML has
- * none about its secrets.
+ * A secret that somebody wrote into cluster.yaml must not also reach the logs. In a malformed line the end of a secret
+ * is unknown, so the line is masked from its first secret to its end. The diagnostics do not find every secret: a file
+ * that is not valid YAML gets none about them.
  */
 
 import { isNameOfVariable } from '../rules/conf-secrets.ts';
@@ -15,7 +15,7 @@ import { withoutLogins } from './without-logins.ts';
 /** Returns a line of the file, counted from 1, with stars from its first secret on. */
 export type MaskedLine = (number: number) => string;
 
-/** @param diagnostics all of this file */
+/** @param diagnostics all diagnostics of the file */
 export function maskSecrets(lines: readonly string[], diagnostics: readonly Diagnostic[]): MaskedLine {
   const reported = diagnostics.filter(({ code }) => SECRETS.has(code));
   const parents = parentsOf(lines);
@@ -50,7 +50,10 @@ function firstMatch(text: string, pattern: RegExp, passes: (match: RegExpExecArr
   return NOWHERE;
 }
 
-/** Finds the value of a key such as `password`, unless it is one that may be there, or a file's text with a secret. */
+/**
+ * Returns the offset of the first secret value: one under a key such as `password`, or a quoted file that contains a
+ * secret. `true`, `false` and the name of a password variable are not secrets.
+ */
 function behindSecretKey(line: string): number {
   for (const { 0: key, 1: name = '', index } of line.matchAll(/(?<![\w.-])([\w.-]+)["']?\s*[:=]\s*(?=\S)/g)) {
     const value = line.slice(index + key.length);
@@ -78,7 +81,7 @@ function inSecrets(line: string): number {
   return starts.find(start => start !== NOWHERE) ?? NOWHERE;
 }
 
-/** Passes over comments, keys and expressions of GitHub, and captures any other word. */
+/** Skips comments, keys and GitHub expressions, and captures any other word. */
 const VALUE = /(?<=^|\s)#.*|[\w.-]+["']?\s*:(?!\S)|\$\{\{[^}]*\}\}|\$?([^\s"',{}[\]$]+)/g;
 
 /** Where only names of variables belong, any other value may be the secret itself. */
@@ -99,7 +102,7 @@ function parentsOf(lines: readonly string[]): (readonly number[])[] {
   });
 }
 
-/** Whether the lines below this one are the value of a key such as `password`, or a file's text with a secret. */
+/** Whether this line opens a block that is secret: the value of a key such as `password`, or a file with a secret. */
 function opensSecret(lines: readonly string[], index: number): boolean {
   const line = lines[index] ?? '';
   const [, name, block] = /(?<![\w.-])([\w.-]+)["']?\s*:\s*([|>][\d+-]*\s*)?(?:#.*)?$/.exec(line) ?? [];

@@ -1,7 +1,7 @@
 /**
  * Returns the candidate that the user most likely mistyped, or undefined if none is similar.
  * @param word up to 64 characters; a longer word is similar to nothing
- * @param most wrong characters; never more than a third of the word
+ * @param most the largest edit distance to accept; it is capped at a third of the word's length, or 1
  */
 export function nearest(word: string, candidates: readonly string[], most = word.length): string | undefined {
   if (word.length > 64) return undefined;

@@ -9,7 +9,7 @@ type Paint = (colour: Colour, text: string) => string;
 /** ANSI colour codes. */
 const colours: Readonly<Record<Colour, number>> = { error: 91, warning: 93, notice: 96, frame: 94, strong: 1 };
 
-/** Characters that we show of a line, because a line of a broken file can have a megabyte. */
+/** An excerpt shows at most this many characters, because a line of a broken file can be a megabyte long. */
 const widest = 160;
 
 /**

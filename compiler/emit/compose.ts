@@ -39,7 +39,7 @@ function command(
     ...(Object.keys(secrets).length === 0
       ? []
       : ['bash', `${bin}/with-secrets.sh`, `${ROOT}/run/state/${service}/secrets`]),
-    // be-entrypoint.sh keeps what a compute node needs in be-cn.
+    // be-entrypoint.sh keeps the state of a compute node in the folder be-cn.
     ...(run_as === null ? [] : ['bash', `${bin}/as-user.sh`, run_as, service === 'cn' ? 'be-cn' : service]),
     ...['bash', `${bin}/${entrypoint}`],
   ];
@@ -75,7 +75,10 @@ function common(name: string, prefix: string): ComposeService {
   };
 }
 
-/** Begins the service of a tool. Docker makes its data folder, so that belongs to root. Root may do nothing there but read and write files. */
+/**
+ * Returns the common settings of a tool's container. It runs as root, because Docker creates its data folder for root,
+ * but keeps only the capability to read and write files, and those in `capabilities`.
+ */
 export const confined = (kind: ToolKind, ...capabilities: string[]): ComposeService => ({
   ...common(toolName(kind), kind.toUpperCase()),
   user: 'root',
@@ -84,7 +87,10 @@ export const confined = (kind: ToolKind, ...capabilities: string[]): ComposeServ
   security_opt: ['no-new-privileges:true'],
 });
 
-/** Compose has no such key, and leaves `x-` alone: the deploy sets the nodes. The line is for people and for the digest. */
+/**
+ * Records the NUMA nodes for readers and for the digest. Compose has no key for them and ignores `x-` keys; the deploy
+ * applies them.
+ */
 const bound = (memory_nodes: string | null): ComposeService =>
   memory_nodes === null ? {} : { 'x-memory-nodes': memory_nodes };
 

@@ -1,7 +1,3 @@
-/**
- * fe.conf and be.conf. Many hosts share a text, because StarRocks itself fills in the values from each host's env file.
- */
-
 import { javaOf } from '../releases/java.ts';
 import { isAtLeast } from '../releases/order.ts';
 import { RECOMMENDED, SINCE } from '../releases/release-table.ts';
@@ -12,7 +8,7 @@ const HEADER = `# ${NOTICE}
 # \${NAME} is filled by StarRocks from the env file of this host.
 `;
 
-/** Stands above the lines of cluster.yaml. */
+/** The comment above the user's own lines in a conf file. */
 export const FROM_CLUSTER_YAML = '# From cluster.yaml:';
 
 /** Without it, `CREATE FUNCTION` fails for Java on JDK 18 to 23. */
@@ -21,7 +17,7 @@ export const SECURITY_MANAGER = ' -Djava.security.manager=allow';
 /** The images set no locale, and Java 17 then writes `?` for every character beyond ASCII, also into backups. */
 export const UTF_8 = ' -Dfile.encoding=UTF-8';
 
-/** Settings with which BEs restart unnoticed. cluster.yaml may give them other values. */
+/** Settings that let BEs restart without clients noticing. cluster.yaml may override them. */
 export const RESTART_TUNING = {
   tablet_sched_checker_interval_seconds: '3',
   graceful_exit_wait_for_frontend_heartbeat: 'true',
@@ -32,7 +28,7 @@ const tuned = (key: keyof typeof RESTART_TUNING): string => `${key} = ${RESTART_
 
 /**
  * @param java further JVM options; they follow ours, because the JVM uses the last of two that contradict each other
- * @param release decides about the Java in the image
+ * @param release the StarRocks release, which determines the Java version in the image
  */
 const fe = (java: string, release: string): string => `LOG_DIR = \${STARROCKS_HOME}/log
 JAVA_OPTS = "-Dlog4j2.formatMsgNoLookups=true${UTF_8} -Xmx\${FE_HEAP_MIB}m -XX:+UseG1GC -Xlog:gc*:\${LOG_DIR}/fe.gc.log:time:filecount=5,filesize=50M -XX:ErrorFile=\${LOG_DIR}/hs_err_pid%p.log${javaOf(release) >= 18 ? SECURITY_MANAGER : ''} -Djava.security.policy=\${STARROCKS_HOME}/conf/udf_security.policy${java}"

@@ -15,7 +15,7 @@ export interface Emitted {
 
 /**
  * Renders all files of a cluster that has passed the rules.
- * @param before keeps the digests of services that need no restart
+ * @param before the digests of the last compile, which services keep unless they need a restart
  * @throws if a shell, Compose or StarRocks would read a value as syntax, which means that a rule is missing
  */
 export function emit(cluster: Cluster, before: Before = NOTHING_BEFORE): Emitted {

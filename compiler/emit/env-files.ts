@@ -78,7 +78,6 @@ export const beEnv = (cluster: Cluster, host: Host, be: Be): string =>
     BE_STORAGE_PATHS: be.storage.map((_, position) => storageMount(position)).join(':'),
   });
 
-/** By the name of the service. */
 export type Digests = Readonly<Partial<Record<ServiceName, string>>>;
 
 /** Returns the variables for Compose: everything that differs between hosts of the same shape. */

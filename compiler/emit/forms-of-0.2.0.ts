@@ -2,15 +2,20 @@ import { FROM_CLUSTER_YAML, SECURITY_MANAGER, UTF_8 } from './conf.ts';
 import { sha256 } from './sha256.ts';
 
 /*
- * Containers of release 0.2.0 have digests over whole texts. So a digest covers the settings of a file in the form that
- * 0.2.0 gave them, whatever the file looks like now. This form never changes. A later release that writes other settings
- * need not fit them into it: next-restart.ts keeps the digests of nodes that run.
+ * Release 0.2.0 hashed whole files, with their comments and order. To keep those digests valid, a file's settings are
+ * always hashed in the layout of 0.2.0, whatever the file looks like now. This layout never changes. A later release
+ * that writes other settings need not fit them into it: kept-digests.ts keeps the digests of running nodes.
  */
 
-/** The same option among those of a user stands behind the policy, and counts. */
+/**
+ * Finds the compiler's own security manager option by the policy after it. If a user sets the same option, that one
+ * comes later and still counts for the digest.
+ */
 const OURS = `${SECURITY_MANAGER} -Djava.security.policy=\${STARROCKS_HOME}`;
 
-/** Releases before 0.3.0 kept no digests.txt, so a file has the same digest with and without these lines of later ones. */
+/**
+ * Lines that later releases added. They must not change a digest, because releases before 0.3.0 kept no digests.txt.
+ */
 export const LATER_LINES: ReadonlySet<string> = new Set([
   'tablet_sched_checker_interval_seconds = 3',
   'graceful_exit_wait_for_frontend_heartbeat = true',
@@ -45,8 +50,8 @@ const WHOLE_TEXTS: Readonly<Record<string, string>> = {
 };
 
 /**
- * The same for texts of 0.3.0. A restart of these tools ends connections of clients, so their corrections since then wait for
- * the next one.
+ * Like `WHOLE_TEXTS`, for the proxy scripts of 0.3.0. Restarting a proxy drops client connections, so later fixes to
+ * these scripts wait for its next restart.
  */
 const PROXY_TEXTS: Readonly<Record<string, string>> = {
   // haproxy.sh
@@ -102,7 +107,7 @@ export const linesOf = (text: string): string[] => text.split('\n').filter(line 
 export function inForm(path: string, text: string): string {
   const form = formOf(path, text);
   if (form === null) return text;
-  // Our option stands before the same one of a user.
+  // Remove only the first match, which is the compiler's own option. A user's copy of it comes later.
   const old = path === 'conf/fe/fe.conf' ? text.replace(UTF_8, '') : text;
   const [ours = '', own = ''] = old.split(`\n${FROM_CLUSTER_YAML}\n`);
   const settings = new Map(
@@ -120,7 +125,7 @@ export function inForm(path: string, text: string): string {
   return [...known, ...settings.values(), ...added, ''].join('\n');
 }
 
-/** Returns the part of a file's digest in the digests of the services that mount it. */
+/** Returns the hash with which a file enters the digests of the services that mount it. */
 export function fileDigest(path: string, text: string): string {
   const code = linesOf(text).join('\n');
   const same = WAITING[path] ?? WHOLE_TEXTS[sha256(code)] ?? PROXY_TEXTS[sha256(code)];

@@ -39,7 +39,7 @@ export interface EmittedFile {
 }
 
 export interface EmittedHost {
-  /** Their paths are those within the folder. */
+  /** Paths are relative to the host's folder. */
   readonly files: readonly MountedFile[];
   /** The host's entry for cluster.json. */
   readonly compiled: CompiledHost;
@@ -62,7 +62,7 @@ function likeness({ master_host }: Cluster, host: Host): string {
   return JSON.stringify({ ...host, address: [isName(address), isIpv6(address)], ssh: null });
 }
 
-/** @param first stands for all hosts of its likeness */
+/** @param first represents all hosts that have the same `hostGroupKey` */
 function emitterFor(cluster: Cluster, first: Host, shared: Shared, before: Before): (host: Host) => EmittedHost {
   const ofFirst = mountedFiles(cluster, first, shared);
   const { services, text } = shared.shape(first);
@@ -174,10 +174,10 @@ function compiledHost(
   };
 }
 
-/** Never the folder itself that a person has named: a BE deletes all that is in it. */
+/** Uses a subfolder of `folders.be_spill`, because a BE deletes everything in its spill folder. */
 const spillFolder = ({ folders }: Be) => (folders.spill === null ? 'storage/spill' : 'spill/data');
 
-/** An earlier release refuses keys of cluster.json that it does not know. */
+/** Omits keys without a value, because an earlier release refuses keys of cluster.json that it does not know. */
 const onlyIfThere = (
   { conf_ports, secrets }: Fe | Be,
   memory_nodes: string | null,

@@ -25,22 +25,25 @@ export function changesSince(files: ReadonlyMap<string, string>): readonly Chang
   return first < 0 ? CHANGES : CHANGES.slice(0, first);
 }
 
-/** `digest` is what a container is labelled with. */
+/**
+ * A line of digests.txt. `digest` is the container's label; `effect` and `wish` are the two hashes by which a later
+ * compile recognises it.
+ */
 export interface Known {
   readonly digest: string;
   readonly effect: string;
   readonly wish: string;
-  /** Another release gave this digest, so this one could not find it again. */
+  /** True if another release computed this digest, so this release cannot compute it again. */
   readonly earlier: boolean;
 }
 
 /** By `ADDRESS SERVICE`. */
 export type KnownDigests = ReadonlyMap<string, readonly Known[]>;
 
-/** The digests of the last compile, and the wishes of cluster.yaml. */
+/** The digests of the last compile, and the digests of what cluster.yaml declares now. */
 export interface Before {
   readonly known: KnownDigests;
-  /** Digests in its cluster.json, by `ADDRESS SERVICE`. */
+  /** The digests in the previous cluster.json, by `ADDRESS SERVICE`. */
   readonly digests: ReadonlyMap<string, string>;
   readonly wishes: Wishes;
 }
@@ -49,7 +52,7 @@ export const NOTHING_BEFORE: Before = { known: new Map(), digests: new Map(), wi
 
 const LINE = /^(\S+ \S+) ([0-9a-f]{64}) ([0-9a-f]{16}) ([0-9a-f]{16}|-)( earlier)?$/;
 
-/** Reads the lines that it knows, and passes over all others, such as the marks of a merge conflict. */
+/** Parses digests.txt. It skips lines of any other form, such as the markers of a merge conflict. */
 export function readDigests(text: string): KnownDigests {
   const found = new Map<string, Known[]>();
   for (const line of text.split('\n')) {
@@ -72,12 +75,13 @@ export const digestsText = (all: KnownDigests): string =>
     .map(line => `${line}\n`)
     .join('')}`;
 
-/** An edit that is taken back finds the digest again that it had before. */
+/** How many digests a service remembers, so that reverting an edit brings the earlier digest back. */
 const REMEMBERED = 3;
 
 /**
- * Returns what to remember of the digests of a service, the present one first.
- * @param now `digest` is the one that this release would give
+ * Returns the digests to remember for a service, the current one first. A known digest stays current if its effect or
+ * its wish is unchanged.
+ * @param now the hashes that this release computes
  */
 export function keepDigest(known: readonly Known[], now: Omit<Known, 'earlier'>): readonly Known[] {
   const same =
@@ -93,7 +97,7 @@ function marked(name: ServiceName, digest: string): string {
   return forced.length === 0 ? digest : sha256(`${digest} ${forced}`);
 }
 
-/** Returns what this release gives to a service with these texts, on a machine with any address. */
+/** Returns a function that computes this release's digest and effect of a service for any machine address. */
 function given(texts: ServiceTexts, release: string): (address: string) => Pick<Known, 'digest' | 'effect'> {
   const [digestAt, effectAt] = [serviceDigests(texts), effectDigests(texts, release)];
   return address => ({
@@ -102,7 +106,7 @@ function given(texts: ServiceTexts, release: string): (address: string) => Pick<
   });
 }
 
-/** Whether a container with this digest has everything that these texts say. */
+/** Whether a container with this digest already runs with these texts, and needs no restart. */
 export function standsFor(digest: string, texts: ServiceTexts, release: string, known: readonly Known[]): boolean {
   const now = given(texts, release)(addressIn(texts));
   return (
@@ -135,14 +139,15 @@ export function digestsOf(cluster: Cluster, host: Host, texts: ServiceTexts, bef
   };
 }
 
-/** Returns the wish of a service by the address of its machine; `-` for none. */
+/** Returns a function that hashes what cluster.yaml declares for a service at an address; `-` means no hash. */
 function wished(
   cluster: Cluster,
   host: Host,
   { name, shared }: ServiceTexts,
   wishes: Wishes,
 ): (address: string) => string {
-  // Nobody waits for the next restart of a tool, so these take over at once whatever changes.
+  // Tools get no wish, so a change of their effect restarts them at once, even if it comes from an update of this
+  // program.
   if (kindOf(name) === null) return () => '-';
   const { images, fe_ports } = cluster;
   const ports = host.be.find(({ index }) => beName(index) === name)?.ports;

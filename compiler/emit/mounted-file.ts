@@ -9,7 +9,7 @@ export interface MountedFile {
   readonly services: readonly ServiceName[];
 }
 
-/** @param services those that restart when it changes */
+/** @param services the services that restart when the file changes */
 export const mountedFile = (path: string, text: string, ...services: ServiceName[]): MountedFile => ({
   path,
   text,

@@ -7,7 +7,7 @@ interface Cluster {
 
 /**
  * Returns the command line that opens the cluster as root.
- * @param moving the address of clients with its port; null if the cluster has none: then any FE answers
+ * @param moving `clients.address` and its port; if null, the command connects to the first FE
  */
 export function mysqlCommand(
   { hosts, master_host, fe_ports, password_env }: Cluster,

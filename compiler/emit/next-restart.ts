@@ -3,34 +3,34 @@ import type { ServiceName } from '../contract/cluster-json.ts';
 /*
  * Why an update of this program restarts nothing
  *
- * A container has the digest of its service as a label, and a deploy recreates it exactly when `generated/` has another
- * one. Releases of this program write the same wish in other words, with other comments, and sometimes with better
- * settings. None of this is worth a restart: the new files reach the machine with the next deploy, and the node with its
- * next restart.
+ * A container carries the digest of its service as a label, and a deploy recreates it exactly when `generated/` has
+ * another digest. Releases of this program render the same cluster.yaml with other wording, other comments, and
+ * sometimes better settings. None of this is worth a restart: the new files reach the machine with the next deploy, and
+ * the node with its next restart.
  *
- * So a digest, once given, stays with its service for as long as the wish stays. `generated/digests.txt` remembers it. Each
- * line says: this digest stands for this effect (what this release makes of cluster.yaml) and for this wish (what
- * cluster.yaml itself says). The same release compares effects, so reordered or superfluous settings restart nothing
- * either. The first compile of another release finds other effects, and the same wishes.
+ * So a service keeps its digest for as long as its declaration is unchanged. Each line of `generated/digests.txt` ties
+ * a digest to two hashes: the effect (what this release renders from cluster.yaml) and the wish (what cluster.yaml
+ * itself declares). Within one release the effects are compared, so reordered or superfluous settings restart nothing
+ * either. The first compile with another release finds other effects, but the same wishes.
  *
- * Each line is true by itself, whatever stands beside it. So a merge conflict, a revert, or a cluster.json of another
- * compile can cost a restart, but can never hide a change from the nodes. For the same reason the wish knows neither
- * defaults nor the schema. Never change how it is made (wish.ts): every service of every user would restart.
+ * Each line is true on its own. So a merge conflict, a revert, or a cluster.json of another compile can cost a restart,
+ * but can never hide a change from the nodes. For the same reason the wish depends on neither defaults nor the schema.
+ * Never change how it is computed (declared-digests.ts): every service of every user would restart.
  *
- * Containers live on with the definition of an older release, and read files of this one when they crash. So scripts and
- * conf files must work with the mounts and variables of all releases before. If they cannot, say so in CHANGES.
+ * Containers keep the definition of an older release, and read the files of this one after a crash. So scripts and conf
+ * files must work with the mounts and variables of all earlier releases. If they cannot, say so in `CONTAINER_CHANGES`.
  */
 
-/** A change of this program that reaches a node only when its container is made anew. */
+/** A change in this program that reaches a node only when its container is recreated. */
 export interface Change {
   readonly release: string;
   readonly kind: 'fe' | 'be';
-  /** Follows "take over", such as `better JVM options`. */
+  /** What the node gains, as a phrase that messages put after "take over": `better JVM options`. */
   readonly brings: string;
   /**
-   * Why it must not wait, as a clause. Then the first deploy after the update restarts the nodes. Everybody who updates
-   * reads this in the update, its pull request, and the plan. Such an entry stays for ever: without it, the nodes would
-   * restart once more.
+   * A clause that says why the change cannot wait. If it is set, the first deploy after the update restarts the nodes,
+   * and users read the clause in the update, its pull request and the plan. Never remove such an entry, or the nodes
+   * would restart once more.
    */
   readonly restarts?: string;
 }
@@ -54,6 +54,6 @@ export const kindOf = (name: ServiceName): Change['kind'] | null =>
 export const forcedRestarts = (name: ServiceName): readonly Change[] =>
   CHANGES.filter(({ kind, restarts }) => restarts !== undefined && kind === kindOf(name));
 
-/** Returns why the last of these releases restarts the service; [] if it does not. */
+/** Returns the reasons why the newest release in `CONTAINER_CHANGES` restarts the service; [] if it does not. */
 export const reasonsToRestart = (name: ServiceName): readonly string[] =>
   forcedRestarts(name).flatMap(({ release, restarts = '' }) => (release === CHANGES[0]?.release ? [restarts] : []));

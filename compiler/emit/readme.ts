@@ -172,7 +172,7 @@ ${
 
 const firstProxy = ({ hosts }: Cluster): ClientProxy | undefined => hosts.flatMap(host => host.proxy ?? [])[0];
 
-/** Returns null for a cluster without an address that moves. */
+/** Returns the proxy settings if the cluster has `clients.address`; otherwise null. */
 function movingProxy(cluster: Cluster): (ClientProxy & { readonly address: string }) | null {
   const proxy = firstProxy(cluster);
   return proxy === undefined || proxy.address === null ? null : { ...proxy, address: proxy.address };
@@ -195,7 +195,7 @@ function portsToOpen(cluster: Cluster): string {
   const [fe, be] = ['FE machines', cluster.shared_data === null ? 'BE machines' : 'CN machines'];
   const ssh = [...new Set(cluster.hosts.map(({ ssh: { port } }) => port))].sort((a, b) => a - b);
   const of = (...names: (keyof BePorts)[]): string => names.map(name => portsOf(bes, name)).join(', ');
-  // Only nodes of the cluster use this one.
+  // The meta port is for the nodes only, not for clients.
   const meta = fes[0]?.fe?.conf_ports[META_PORT] ?? [];
   const moving = movingProxy(cluster);
   const rows = table(

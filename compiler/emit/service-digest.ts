@@ -24,7 +24,7 @@ export interface ServiceTexts {
 
 const ENV_FILE = /^[^/]+\.env$/;
 
-/** StarRocks ignores it. */
+/** The capacity of a storage folder, which StarRocks ignores. */
 const CAPACITY = /,capacity:\d+/g;
 
 /**
@@ -33,7 +33,7 @@ const CAPACITY = /,capacity:\d+/g;
  */
 export const serviceDigest = (of: ServiceTexts): string => serviceDigests(of)(addressIn(of));
 
-/** Returns the digest for a machine whose texts differ only in this address. */
+/** Returns a service's digest on the machine with this address. The texts of such machines differ in nothing else. */
 export type DigestAt = (address: string) => string;
 
 export const serviceDigests = (of: ServiceTexts): DigestAt =>
@@ -46,17 +46,21 @@ const OWN_ADDRESS = /^HOST_IP=([\w.:-]+)$/m;
 export const addressIn = ({ name, files }: ServiceTexts): string =>
   OWN_ADDRESS.exec(files.find(file => file.services.includes(name) && ENV_FILE.test(file.path))?.text ?? '')?.[1] ?? '';
 
-/** Returns a mounted file as an equal machine with this address has it. */
+/** Returns the file with HOST_IP set to this address, if it is an env file. */
 export const atAddress = (file: MountedFile, address: string): MountedFile =>
   ENV_FILE.test(file.path) ? { ...file, text: file.text.replace(OWN_ADDRESS, () => `HOST_IP=${address}`) } : file;
 
-/** Stands for it. A definition may hold the same text, but the env file comes last, and cannot. */
+/**
+ * Placeholder for the HOST_IP line. A definition may contain the same text, so only the last match is replaced: the env
+ * file comes last, and no real value in it can look like this.
+ */
 const ANY_ADDRESS = 'HOST_IP=<any>';
 
 /**
- * Hashes a text that is made from the texts of a service, and makes it once for all machines that differ only in their address.
- * @param what with these texts, everything that the made one depends on
- * @param make must keep the line with the address as it is
+ * Returns a function that hashes the result of `make` for an address. `make` runs once for all machines that differ
+ * only in their address.
+ * @param what part of the cache key; it must cover all inputs of `make` other than `of`
+ * @param make must keep the HOST_IP line as it is
  */
 function hashed(of: ServiceTexts, what: string, make: (of: ServiceTexts) => string): DigestAt {
   const { name, definition, shared } = of;
@@ -106,9 +110,9 @@ const rendered = ({ definition, env, deploy_dir }: ServiceTexts): string =>
     .replace(/(?<!\\)"\.\//g, () => `"${deploy_dir}/`);
 
 /**
- * Returns a digest of what the service does with its texts: equal if only the order of settings differs, or settings that
- * have no effect.
- * @param release of StarRocks, which decides about defaults
+ * Prepares the digest of a service's effective configuration. It ignores the order of settings, and settings that have
+ * no effect.
+ * @param release the StarRocks release, which determines the defaults
  */
 export const effectDigests = (of: ServiceTexts, release: string): DigestAt =>
   hashed(of, `effect on ${release}`, any => effect(any, release));

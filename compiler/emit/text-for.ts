@@ -20,8 +20,8 @@ const BY_IPV6: Changes = [
 ];
 
 /**
- * Returns a start script or a conf file for this machine. They are written for machines with IPv4 addresses, whose files
- * stay as they are, byte for byte.
+ * Adapts a start script or conf file to a machine with a host name or an IPv6 address. The originals are written for
+ * IPv4, and must stay the same for it, byte for byte.
  */
 export function textFor(address: string, text: string): string {
   const changes = isName(address) ? BY_NAME : isIpv6(address) ? BY_IPV6 : [];

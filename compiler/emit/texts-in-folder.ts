@@ -18,7 +18,7 @@ export function textsInFolder(
   const { services } = parse(files.get('docker-compose.yml') ?? '{}') as { services?: Record<string, object> };
   const definition = definitionOf(services?.[name] ?? {});
   const mounted = host.files.flatMap(({ path, mode, service }): MountedFile[] => {
-    // Several services mount a file without a service, or none does.
+    // A file without a service is mounted by several services or by none, so look for it in the definition.
     const isMounted = service === name || (service === null && definition.includes(`/${path}`));
     return isMounted ? [{ path, mode, text: files.get(path) ?? '', services: [name] }] : [];
   });

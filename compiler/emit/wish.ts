@@ -1,7 +1,7 @@
 import { type Node, plain } from '../source/node.ts';
 import { sha256 } from './sha256.ts';
 
-/** The declaration of each machine in cluster.yaml, by address: a text that is equal as long as nobody changes it. */
+/** For each address, a hash of what cluster.yaml declares for that machine. digests.txt derives its "wish" from it. */
 export type Wishes = ReadonlyMap<string, string>;
 
 /** Settings of the cluster, and of a machine, that no container of StarRocks reads. */
@@ -22,8 +22,8 @@ const ASIDE = {
 } as const;
 
 /**
- * Reads the file in its clean form, without the defaults of this release, so that a wish is the same for every release of
- * this program. Comments, blanks and the order of keys do not count.
+ * Hashes the file in its clean form, without this release's defaults, so that every release of this program gets the
+ * same hashes. Comments, blanks and the order of keys do not count.
  */
 export function wishesOf(root: Node): Wishes {
   const { hosts, ...cluster } = plain(root) as { readonly hosts?: readonly unknown[] };

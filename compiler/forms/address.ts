@@ -3,7 +3,9 @@ import { withoutZeros } from '../rules/address-slip.ts';
 import { isAddress } from '../rules/addresses.ts';
 import { definitions, keys } from '../schema/cluster-yaml.ts';
 
-/** Ports that a machine of the cluster has anyway, and that `SHOW BACKENDS` and others print behind its address. */
+/**
+ * The default ports of all services. `SHOW BACKENDS` and others print them after an address, so they may be dropped.
+ */
 const usual: ReadonlySet<number> = new Set([
   ...Object.values(definitions).flatMap(one =>
     'default' in one && typeof one.default === 'number' ? [one.default] : [],
@@ -15,10 +17,10 @@ const usual: ReadonlySet<number> = new Set([
 const WRITTEN = /^["']*(?:(?<member>[^/]+)\/(?<prefix>\d{1,3})|(?:http:\/\/)?(?<server>[^/]+?)\/?)["',;]*$/;
 
 /**
- * Reads a text that names one machine: its name or its address, perhaps with zeros in front of its numbers, the prefix of
- * its network, brackets, the port of a service, quotes, or what separates the entries of a list.
- * @param ports those that say nothing new behind this address
- * @returns undefined if it is not clear which machine the text names, or if the text says more
+ * Returns the host name or IP address in a text that names one machine. It drops leading zeros, a network prefix,
+ * brackets, the port of a service, quotes and list separators.
+ * @param ports the ports that may be dropped
+ * @returns undefined if the machine is ambiguous, or if the text holds more, such as another port
  */
 export function machineIn(text: string, ports: ReadonlySet<number> = usual): string | undefined {
   if (isIpv4(text)) return text;
@@ -32,7 +34,7 @@ export function machineIn(text: string, ports: ReadonlySet<number> = usual): str
   return ipIn(host) ?? (isName(host) && isAddress(host) ? host : undefined);
 }
 
-/** The same for a text that must be an IP address. */
+/** Like `parseMachineAddress`, but returns undefined for a host name. */
 export function addressIn(text: string): string | undefined {
   const machine = machineIn(text);
   return machine === undefined || isName(machine) ? undefined : machine;

@@ -1,7 +1,10 @@
-/** Numbers with a unit, as people write them. */
+/**
+ * The grammar of each kind of value: the forms in which people write it, and the clean form that each of them means. A
+ * form matches the whole text. It never joins two numbers or words, and drops only characters that carry no meaning.
+ */
 
 const mebi = 1024;
-/** In kibibytes: exact for everything that a machine has. */
+/** KiB per unit. Counted in KiB, every realistic size is an exact number. */
 const sizes: Readonly<Record<string, number>> = { K: 1, M: mebi, G: mebi ** 2, T: mebi ** 3 };
 
 /**
@@ -39,7 +42,7 @@ const durations: readonly (readonly [unit: string, milliseconds: number])[] = [
   ['y|yrs?|years?', 365 * 86_400_000],
 ];
 
-/** Lets a pattern match letters in any case: editors know no flags. */
+/** Makes a pattern case-insensitive without a flag, because patterns in a JSON schema cannot have flags. */
 export const anyCase = (pattern: string): string =>
   pattern.replaceAll(/[a-z]/gi, letter => `[${letter.toUpperCase()}${letter.toLowerCase()}]`);
 

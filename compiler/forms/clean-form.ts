@@ -14,14 +14,14 @@ import { isList, scalarOf, yamlText } from './yaml-text.ts';
 /** The place of a value that was written in another form, and the clean form in which it was read. */
 export interface Taken {
   readonly at: Span;
-  /** As it may stand in the file. */
+  /** The clean form as YAML, ready to be written into the file. */
   readonly clean: string;
 }
 
 /**
- * Reads each value whose meaning is clear as if its clean form stood there.
- * @param root the file after `placeKeys`
- * @returns the same nodes wherever nothing changes, and what was taken for what, in the order of the file
+ * Replaces each unambiguous value with its clean form.
+ * @param root the file after `relocateMisplacedKeys`
+ * @returns the new tree, which shares its unchanged nodes with `root`, and the replacements in the order of the file
  */
 export function takeForms(root: Node): { root: Node; taken: Taken[] } {
   const taking = new Taking();
@@ -30,7 +30,7 @@ export function takeForms(root: Node): { root: Node; taken: Taken[] } {
 }
 
 /**
- * Adds the characters that were read as others, but for those within a value that has another form anyway. Both are in the
+ * Adds the replaced characters to the normalized values, except those inside such a value. Both lists must be in the
  * order of the file.
  */
 export function takenIn(values: readonly Taken[], characters: readonly Edit[]): Taken[] {
@@ -52,9 +52,9 @@ const LEFT_BY_COPY = '(?:[\\t\\r"\'„‚\\p{Zs}\\p{Cf}\\p{Pi}\\p{Pf}])*';
 const PATH = new RegExp(`^${LEFT_BY_COPY}(?:file://)?(/[^\\s/"'][^\\s"']*?)[,;，；]*${LEFT_BY_COPY}$`, 'u');
 
 class Taking {
-  /** By place: a value that several hosts share through an alias is one. */
+  /** By offset, so that a value that several hosts share through an alias is listed once. */
   private readonly forms = new Map<number, Taken>();
-  /** Whether all uses of a value were read as the same, by its place. */
+  /** For the value at each offset: whether all its uses got the same clean form. */
   private readonly readAs = new Map<number, { readonly first: Node; isAgreed: boolean }>();
   private readonly seen = new Map<Node, Map<SchemaNode, Node>>();
 
@@ -64,7 +64,7 @@ class Taking {
     return agreed.toSorted((a, b) => a.at.start - b.at.start);
   }
 
-  /** Notes one use of a value, and returns what it was read as. */
+  /** Records one use of a value, and returns `clean`. */
   private used(node: Node, clean: Node): Node {
     if (node.kind !== 'scalar') return clean;
     const before = this.readAs.get(node.at.start);
@@ -102,7 +102,7 @@ class Taking {
     if (node.value === null && mayBeEmpty(described)) return nodeOf({}, node.at);
     if (kind === 'options') return unfolded(node);
     if (kind === 'host_key') return { ...node, value: bareHostKey(String(node.value)) };
-    // YAML reads 13.000 as thirteen, and half of the world as thirteen thousand.
+    // Keep 13.000 as text: YAML reads it as thirteen, but in many countries it means thirteen thousand.
     if (typesOf(described).includes('integer') && /^\d+\.\d{3,}$/.test(node.source))
       return { ...node, value: node.source };
     const clean = cleanValue(node, described);
@@ -111,7 +111,7 @@ class Taking {
     return typesOf(described).includes('array') ? unfolded(node) : node;
   }
 
-  /** Behind the address of clients, only the ports of their proxy say nothing new. */
+  /** Reads `clients.address`. A port after it may be dropped only if it is one of the proxy's own ports. */
   private movingAddress(node: Node, clients: Node): Node {
     const written = textOf(node)?.value;
     if (node.kind !== 'scalar' || written === undefined) return node;
@@ -122,15 +122,15 @@ class Taking {
     return address === undefined ? node : this.take(node, address);
   }
 
-  /** Reads a value below a key of the user's own, such as a line of `fe_conf`. */
+  /** Reads a value in a mapping with free keys, such as a line of `fe_conf`. */
   private line(node: Node, name: string, kind: string): Node {
     if (node.kind !== 'scalar' || node.value === null) return node;
     if (kind === 'files') return this.file(node, name);
     const bare = withoutLineEnd(node);
-    // A variable is what the file says: `True` is not `true`.
+    // An environment variable keeps its exact text: `True` must not become `true`.
     if (kind === 'environment') return typeof node.value === 'boolean' ? { ...node, value: node.source } : bare;
     const whole = typeof bare.value === 'string' ? bare.value.trim() : bare.source;
-    // No property of a bucket ends like an entry of a list.
+    // No bucket property ends in `,` or `;`, so these are left over from a copied list.
     const text = kind === 'volume' ? whole.replace(/[,;]+$/, '').trimEnd() : whole;
     const clean = cleanLine(name, text, kind);
     const isSame = clean === undefined || clean === text;
@@ -138,11 +138,12 @@ class Taking {
   }
 
   /**
-   * The text of a file stays as it is. A path on the machine is none, also as a URL, or with something around it that a
-   * copy has left.
+   * Leaves an embedded file as it is. A path on the machine loses its `file://`, and the quotes and blanks that copying
+   * left around it.
    */
   private file(node: ScalarNode, name: string): Node {
-    // A list of folders is text with a line end, but a keystore or an XML file is never a path alone.
+    // A path with a line end may be the content of a file that lists folders. A keystore or an XML file never has such
+    // content, so there it is a path.
     const written = /\.(xml|ya?ml|json|p12|jks|keytab|pem|crt|key|jar)$/.test(name)
       ? String(node.value).trimEnd()
       : String(node.value);
@@ -151,7 +152,7 @@ class Taking {
   }
 
   private take(node: ScalarNode, clean: Clean): Node {
-    // Blanks around a value, and the line break at the end of a folded one, are no other form.
+    // Do not report blanks around a value, or the line break that ends a folded one, as a change.
     const isSame = typeof node.value === 'string' && node.value.trim() === clean;
     if (!isSame && !this.forms.has(node.at.start))
       this.forms.set(node.at.start, { at: node.at, clean: yamlText(clean) });
@@ -166,11 +167,10 @@ function cleanLine(name: string, text: string, kind: string): Clean | undefined 
   return clean === undefined ? undefined : scalarOf(clean);
 }
 
-/** A block behind `|` or `>` ends with a line break, which no single value has. */
+/** Removes the line break that ends a `|` or `>` block. */
 const withoutLineEnd = (node: ScalarNode): ScalarNode =>
   typeof node.value === 'string' && node.value.endsWith('\n') ? { ...node, value: node.value.trimEnd() } : node;
 
-/** A text over several lines is one line. */
 const unfolded = (node: ScalarNode): ScalarNode =>
   typeof node.value === 'string' && node.value.includes('\n')
     ? {

@@ -27,11 +27,11 @@ function patternFor(pattern: string): RegExp {
   return found;
 }
 
-/** Words for nothing, as alternatives of a pattern; an empty text is one too. */
+/** Words that mean "none", as alternatives of a pattern. The last alternative matches the empty text. */
 export const NOTHING = 'none|null|nil|no|off|false|-|n/a|';
 const nothing = new RegExp(`^(${NOTHING})$`, 'i');
 
-/** Written where a mapping belongs, such a word is no name of a server or folder. */
+/** Whether the text means "none". In place of a mapping, such a word must not be taken for a server or a folder. */
 export const isNothing = (text: string): boolean => nothing.test(text.trim().replace(/[,;]$/, ''));
 
 /**
@@ -59,7 +59,7 @@ export function textAs(text: string, reference: SchemaNode): Clean | undefined {
   return cleanValue(node, reference) ?? (isClean(text, reference) ? text : undefined);
 }
 
-/** Returns the kind by which a key that takes a number is read. */
+/** Returns the kind of value (`x-kind`) that reads a numeric key. */
 export const kindOfNumber = ({ 'x-kind': kind, minimum }: SchemaNode): string =>
   kind ?? (minimum === -1 ? 'limit' : 'whole');
 
@@ -86,7 +86,7 @@ function singleValue(value: string | number | boolean, text: string, schema: Sch
   }
   if (schema.enum !== undefined) return wordIn(text, schema);
   if (schema.pattern === '^none$') return isNothing(text) || text === '0' ? 'none' : undefined;
-  // YAML read it as something else than text, and only an amount or a list of CPUs looks like a number.
+  // Do not turn a boolean or a number into text, except for kinds that can look like a number, such as a size.
   if (typeof value === 'boolean' || (typeof value === 'number' && !numeric.has(kind))) return undefined;
   const read = readKind(kind, text, accepts);
   if (read !== undefined) return read;
@@ -109,7 +109,7 @@ function wordIn(text: string, schema: SchemaNode): string | undefined {
 
 /** Reads a list from one text, whose entries have blanks, commas or semicolons between them. */
 function listIn(text: string, item: SchemaNode): Clean | undefined {
-  // In a block of text, YAML takes a comment for a part of it.
+  // Refuse a text with a comment, which in a block scalar would become part of the list.
   if (isNothing(text) || /(^|\s)#/.test(text)) return undefined;
   // StarRocks writes `/disk1,medium:SSD;/disk2`.
   const parts = text
@@ -125,7 +125,7 @@ function entryIn(part: string, item: SchemaNode): Clean | undefined {
   return single ?? (typesOf(item).includes('string') ? undefined : mappingIn(part, item));
 }
 
-/** Adds the key that a mapping needs, as in `bastion: jump.internal`, or `be: 2`. */
+/** Expands the short form of a mapping, such as `bastion: jump.internal` or `be: 2`. */
 function mappingIn(text: string, schema: SchemaNode): Clean | undefined {
   const { properties = {}, required = [] } = schema;
   const { count } = properties;

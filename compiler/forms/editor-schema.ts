@@ -24,8 +24,8 @@ const told: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Returns the schema for editors, from that of the clean form. It accepts every form that the compiler takes, and the former names of keys; the
- * compiler says what is wrong with the rest.
+ * Derives the schema for editors from the strict one. It also accepts every other form that the compiler reads, and the
+ * former names of keys. The compiler reports the remaining mistakes.
  */
 export const editorSchema = (keys: KeysSchema): Json => ({
   ...withForms(keys),
@@ -57,7 +57,7 @@ function withFormerNames(properties: Readonly<Record<string, SchemaNode>>): Json
   return Object.fromEntries([...Object.entries(properties).map(([name, node]) => [name, withForms(node)]), ...former]);
 }
 
-/** The compiler reads characters that look like others, in every value. */
+/** The schema of a string. Any text with a non-ASCII character passes, because the compiler replaces look-alikes. */
 const text = (pattern?: string): Json => ({
   type: 'string',
   ...(pattern === undefined ? {} : { pattern: `${pattern}|[^ -~]` }),
@@ -89,7 +89,7 @@ function formsOf(node: SchemaNode): Json[] {
     const form = patternOf(kind) ?? withEdges(node.pattern.replace(/^\^|\$$/g, ''));
     return [...truth, text(kind === 'host_key' ? undefined : form), ...numbers, ...bytes, ...counted];
   }
-  // A list as one text, and a mapping as the value of its only important key.
+  // A list may be written as one text, and a mapping as the value of its only required key.
   if (types.includes('array')) return [text()];
   if (
     types.includes('object') &&

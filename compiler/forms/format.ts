@@ -6,30 +6,30 @@ import { type Edit, edited } from '../source/edit.ts';
 import type { Taken } from './clean-form.ts';
 import { machineEdits } from './machine-edits.ts';
 
-/** Edits of a text, in its order. */
+/** One pass of formatting: its input text, and the edits to it in the order of the text. */
 export interface Step {
   readonly text: string;
   readonly edits: readonly Edit[];
 }
 
 export type Formatted =
-  /** The text compiles, and to the same as before if the file compiled. It may be the text of the file. */
+  /** The new text compiles, and means the same as the file if that compiled. It may be identical to the file. */
   | { readonly outcome: 'proven'; readonly text: string; readonly steps: readonly Step[] }
-  /** The errors have their places in `text`. With `would fail`, that is the clean form and not the file. */
+  /** The errors point into `text`: the file for `fails`, and its clean form for `would fail`. */
   | { readonly outcome: 'fails' | 'would fail'; readonly text: string; readonly errors: readonly Diagnostic[] }
   /** The file compiles, and its clean form would not mean the same. */
   | { readonly outcome: 'would differ' };
 
 /**
- * Writes each value in its clean form, and each machine of a range as an entry of its own. Comments, order, layout and line
- * ends stay. It reads the result as the compiler does before it calls it proven.
- * @param propose makes the new text; nothing trusts it
+ * Writes each value in its clean form, and each machine of a range as an entry of its own. Comments, order, layout and
+ * line ends stay. The outcome is `proven` only after the compiler has read the new text.
+ * @param propose makes the new text, which is then checked
  */
 export function format(input: Parameters<typeof readCluster>[0], propose = cleanForm): Formatted {
   const before = readCluster(input);
   const { text, findings } = decode(input.text);
   const fails = { outcome: 'fails', text, errors: errorsOf(before) } as const;
-  // The text of such a file is not what its bytes say.
+  // After an error of size or encoding, the decoded text does not match the bytes and must not be written back.
   if (findings.some(({ code }) => code.startsWith('E_'))) return fails;
   const clean = propose(text, before.taken);
   const after = clean.text === text ? before : readCluster({ ...input, text: clean.text });
@@ -44,10 +44,10 @@ export function format(input: Parameters<typeof readCluster>[0], propose = clean
 const errorsOf = ({ diagnostics }: ReadCluster): Diagnostic[] =>
   diagnostics.filter(({ severity }) => severity === 'error');
 
-/** All compiled files follow from these two. */
+/** Returns a text for comparing two files: the cluster and its declared digests determine all compiled files. */
 const meaningOf = ({ cluster, root }: ReadCluster): string => JSON.stringify([cluster, root && [...wishesOf(root)]]);
 
-/** Returns the clean form without a proof, for a caller that changes or compiles the text itself. */
+/** Returns the clean form without checking that it means the same, for a caller that compiles the text itself. */
 export const inCleanForm = (text: string): string =>
   cleanForm(text, readCluster({ file: 'cluster.yaml', text, previous: undefined }).taken).text;
 
@@ -60,7 +60,7 @@ function cleanForm(text: string, taken: readonly Taken[]): { text: string; steps
 
 function cleanEdit(text: string, { at: { start, end }, clean }: Taken): Edit {
   const written = text.slice(start, end);
-  // Behind `|` or `>`, the value runs to the end of its last line, and may have a comment in the first.
+  // A `|` or `>` block includes its last line end, and may have a comment on its first line. Keep both.
   const comment = /^[|>]\S*([ \t]+#[^\r\n]*)/.exec(written)?.[1] ?? '';
   const lineEnd = /^[|>]/.test(written) ? written.slice(written.trimEnd().length) : '';
   return { from: start, to: end, text: clean + comment + lineEnd };

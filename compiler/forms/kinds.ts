@@ -1,15 +1,10 @@
-/**
- * The grammar of each kind of value: the forms in which people write it, and the clean form that each of them means. A form
- * matches the whole text. It never joins two numbers or words, and leaves out only what says nothing about the value.
- */
-
 import { VARIABLE } from '../rules/secret-conf.ts';
 import { addressIn, machineIn } from './address.ts';
 import { anyCase, bytesOf, durationPattern, milliseconds, periodText, sizeText } from './amounts.ts';
 
 type Read = (groups: readonly string[], accepts: (text: string) => boolean) => string | undefined;
 
-/** A pattern for the whole text, also for editors, and what such a text means. */
+/** A pattern that matches the whole text, which editors use too, and the function that returns its clean form. */
 type Form = readonly [pattern: string, read: Read];
 
 const number = '([0-9]+(?:\\.[0-9]+)?)';
@@ -24,15 +19,18 @@ const sizeWithUnit = withUnit.map(
   (pattern): Form => [pattern, ([amount = '', unit = ''], accepts) => sizeText(amount, unit, accepts)],
 );
 
-/** Fewer digits may be any unit. */
+/** A number without a unit counts as bytes only from seven digits on. With fewer, the unit is ambiguous. */
 const inBytes = '([0-9]{7,16}) *[Bb]?';
 
 const size: readonly Form[] = [...sizeWithUnit, [inBytes, ([amount = ''], accepts) => sizeText(amount, '', accepts)]];
 
-/** `free` prints KiB. As bytes, that is up to 3 GiB for machines of up to 3 TiB, and hardly ever whole MiB. */
+/**
+ * Whether a bare number may be the KiB that `free` prints. Taken as bytes, such a number is below 3 GiB for machines of
+ * up to 3 TiB, and hardly ever a whole number of MiB.
+ */
 const mayBeKibibytes = (count: number): boolean => count < 3 * 2 ** 30 && count % 2 ** 20 !== 0;
 
-/** Entries with commas between them. Blanks may stand beside the signs of the list, and nowhere else. */
+/** A comma-separated list. Blanks are allowed only around its separators. */
 const listOf = (entry: string, signs: RegExp): Form => [
   `(${entry}(?: *, *${entry})*)`,
   ([list = '']) => list.replaceAll(signs, '$1'),
@@ -41,7 +39,7 @@ const listOf = (entry: string, signs: RegExp): Form => [
 const PERIODS: Readonly<Record<string, string>> = { hourly: '1h', daily: '1d', nightly: '1d', weekly: '1w' };
 
 const whole: readonly Form[] = [
-  // `13.000` is thirteen thousand in half of the world.
+  // At most two zeros after the point, because many countries write thirteen thousand as `13.000`.
   ['\\+?([0-9]+(?:_[0-9]{3,4})*)(?:\\.0{1,2})?', ([digits = '']) => plainNumber(digits)],
   ['(0x[0-9A-Fa-f]+|0o[0-7]+)', ([digits = '']) => String(Number(digits))],
   ['([1-9][0-9]{0,2}(?:,[0-9]{3})+)', ([digits = '']) => plainNumber(digits)],
@@ -70,7 +68,7 @@ const kinds = {
     [`@?(${anyCase(Object.keys(PERIODS).join('|'))})`, ([word = '']) => PERIODS[word.toLowerCase()]],
   ],
   size,
-  /** Of a whole machine. */
+  /** The memory of a whole machine. */
   memory: [
     ...sizeWithUnit,
     [inBytes, ([count = ''], accepts) => (mayBeKibibytes(Number(count)) ? undefined : sizeText(count, '', accepts))],
@@ -130,7 +128,7 @@ const kinds = {
     ],
   ],
   location: [
-    // Behind two slashes, these name a server; with three, Hadoop's own configuration does.
+    // Keep the slashes: two are followed by a server, and three mean the server in Hadoop's own configuration.
     ['((?:web)?hdfs://.*|viewfs://.*)', ([place = '']) => place],
     [
       '([A-Za-z0-9]+):/+([^\\s"\'\\\\/][^\\s"\'\\\\]*)',
@@ -162,11 +160,14 @@ const plainNumber = (digits: string): string => digits.replaceAll(/[_,]/g, '').r
 const forms: ReadonlyMap<string, readonly Form[]> = new Map(Object.entries(kinds));
 const compiled = new Map<string, RegExp>();
 
-/** Characters that other formats leave around a value. The name of a variable keeps them: with them, the text may be the secret itself. */
+/**
+ * Patterns for the quotes, commas and blanks that a value copied from another format has around it. A variable name may
+ * have only blanks: with the others, the text may be the secret itself.
+ */
 const edges = (kind: string): readonly [before: string, behind: string] =>
   kind === 'variable' ? ['\\s*', '\\s*'] : ['[\\s"\']*', '[\\s"\',;]*'];
 
-/** Returns a text without what other formats leave around a value. */
+/** Removes the quotes, commas and blanks around a value that was copied from another format. */
 export const withoutEdges = (text: string, kind = ''): string =>
   kind === 'variable' ? text.trim() : text.replaceAll(/^[\s"']+|[\s"',;]+$/g, '');
 
@@ -201,5 +202,5 @@ export const patternOf = (kind: string): string | undefined => {
   return all === undefined ? undefined : withEdges(all.join('|'), kind);
 };
 
-/** Returns a pattern for a text with what other formats leave around it. */
+/** Anchors a pattern, and allows the characters around it that `trimDelimiters` removes. */
 export const withEdges = (pattern: string, kind = ''): string => `^${edges(kind).join(`(?:${pattern})`)}$`;

@@ -6,7 +6,7 @@ import { parse } from '../source/parse.ts';
 /** Finds the edits that give each machine of a range an entry of its own, with all keys that the range has. */
 export function machineEdits(text: string): Edit[] {
   const root = parse(text).root ?? undefined;
-  // With an alias, both are the same list.
+  // A set, because an alias can make `clients.hosts` the same list as `hosts`.
   const lists = new Set([child(root, 'hosts'), child(child(root, 'clients'), 'hosts')]);
   return [...lists].flatMap(list =>
     list === undefined ? [] : [...new Set(items(list))].flatMap(entry => entryEdits(text, list, entry)),
@@ -18,7 +18,7 @@ function entryEdits(text: string, list: Node, entry: Node): Edit[] {
   const several = address && severalAddresses(address.value);
   if (address === undefined || several === undefined) return [];
   const { start } = entry.at;
-  // An alias of the range would mean only one of its machines afterwards.
+  // Skip a range with an anchor: afterwards, its aliases would refer to only one of the machines.
   if ([start, address.at.start].some(at => /&\S+ +$/.test(lineBefore(text, at)))) return [];
   const before = lineBefore(text, start);
   const isFlow = text.charAt(list.at.start) === '[';

@@ -26,14 +26,14 @@ export function bothForms(
   const isName = isNameOfVariable(clean) && clean.includes('_');
   if (!isName && mayBeSecret(text, at)) return ['***', '***'];
   const written = text.slice(at.start, at.end);
-  // Nobody sees the difference between a character and the one that it looks like.
+  // Name the character, because printed it would look the same as its replacement.
   if (/^[^ -~]$/u.test(written)) {
     const { name } = nameCharacter(written);
     return [name.length + named(clean).length <= width ? name : (/U\+\w+/.exec(name)?.[0] ?? name), named(clean)];
   }
   const [a, b] = [named(written), named(clean)];
   if (a.length + b.length <= width) return [a, b];
-  // Quotes that only one form has would hide the difference behind them.
+  // Compare without quotes, or a quote on only one side would count as the first difference.
   const [bareA = '', bareB = ''] = [a, b].map(text => text.replace(/^(["'])(.*)\1$/, '$2'));
   return bareA === bareB ? cutAtDifference(a, b, width) : cutAtDifference(bareA, bareB, width);
 }

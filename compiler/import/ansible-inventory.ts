@@ -35,7 +35,8 @@ function serversOn(name: string, machine: Machine, inventory: Inventory, roles: 
     if (role !== undefined) origins.set(role, originIn(group, machine));
   }
   if (origins.size === 0) return [];
-  // `log_dir` of the group of FEs is not that of a BE on the same machine. The way to the machine is the same for both.
+  // Keep the settings of roles apart: `log_dir` of the FE group does not apply to a BE on the same machine. Only the
+  // `ansible_` connection variables apply to both.
   const settingsOf = (role: Role) =>
     [
       ...machine.variables,
@@ -61,13 +62,13 @@ function serversOn(name: string, machine: Machine, inventory: Inventory, roles: 
   });
 }
 
-/** Returns `group fe`, or `group ssd in be` for a machine that stands in a child. */
+/** Returns `group fe`, or `group ssd in be` for a machine that is in a child group. */
 function originIn(group: Group, { groups }: Machine): string {
   const child = groups.has(group) ? undefined : [...groups].find(one => withParents([one]).includes(group));
   return child === undefined ? `group ${group.name}` : `group ${child.name} in ${group.name}`;
 }
 
-/** Names a group that says nothing about its machines, and those of them that are in no other. */
+/** Reports a group without a role, and those of its machines that no other group imports. */
 function noteGroup({ name, machines }: Group, imported: ReadonlySet<string>, ledger: Ledger): void {
   const lost = [...machines].filter(machine => !imported.has(machine));
   if (lost.length > 0)

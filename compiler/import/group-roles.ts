@@ -4,18 +4,21 @@ import { isFe, type Role, roleOf, Unclear } from './server.ts';
 /** Words in the name of a group that say nothing about its machines. */
 const FILLER = /^(starrocks|sr|(node|server|host|group)s?|)$/i;
 const STARROCKS = /starrocks|(^|[._-])sr([._-]|$)/i;
-/** Other programs have such groups too. */
+/** Group names that other programs use too. */
 const COMMON_WORD = /^(front|back|master|leader|follower|compute)/i;
 
-/** A group whose name says what its machines carry. */
+/** A group whose name gives its machines a role. */
 interface RoleGroup {
   readonly group: Group;
   readonly role: Role;
   /** The other words of its name: `prod_` for `prod_fe`, `fe_prod` and `prod.frontends`. */
   readonly cluster: string;
-  /** True if some of them stand behind the role, where they may also mean something else: `fe_proxy`, `be_old`. */
+  /** True if some of these words follow the role, where they may mean something else: `fe_proxy`, `be_old`. */
   readonly hasSuffix: boolean;
-  /** `starrocks` if it or a group above it says so; `common` if its name fits other programs too. */
+  /**
+   * How surely the group belongs to StarRocks: `starrocks` if its name or an ancestor's says so, `common` if its name
+   * fits other programs too, and `likely` otherwise.
+   */
   readonly owner: 'starrocks' | 'likely' | 'common';
 }
 
@@ -43,7 +46,7 @@ function roleGroup(group: Group): RoleGroup[] {
 }
 
 /**
- * Finds the groups of an inventory that describe the cluster, and what their machines carry.
+ * Finds the groups of an inventory that describe the cluster, and the role of each.
  * @throws Unclear if the groups can be read in two ways
  */
 export function groupRoles(groups: readonly Group[]): Map<Group, Role> {
@@ -68,7 +71,10 @@ function addsTo(others: readonly RoleGroup[], { group }: RoleGroup): boolean {
   return [...machinesOf([group])].some(machine => !known.has(machine));
 }
 
-/** Beside `starrocks_fe`, a group `frontend` with other machines has web servers, and so `backend` has no BEs. */
+/**
+ * Drops groups that belong to other programs. Next to `starrocks_fe`, a group `frontend` with other machines holds web
+ * servers, so `backend` holds no BEs either.
+ */
 function withoutOtherPrograms(all: readonly RoleGroup[]): readonly RoleGroup[] {
   const ours = all.filter(({ owner }) => owner === 'starrocks');
   const oursLike = (one: RoleGroup): RoleGroup[] => ours.filter(other => kindOf(other) === kindOf(one));
@@ -81,7 +87,7 @@ function withoutOtherPrograms(all: readonly RoleGroup[]): readonly RoleGroup[] {
 
 function onlyCluster(all: readonly RoleGroup[]): string | undefined {
   const ofFes = all.filter(({ role }) => isFe(role));
-  // `[master]` may be that of another program, so it names a cluster only if nothing else does.
+  // `[master]` may belong to another program, so it identifies the cluster only if no other FE group does.
   const fes = ofFes.some(({ role }) => role !== 'leader') ? ofFes.filter(({ role }) => role !== 'leader') : ofFes;
   // `scale_fe` beside `fe` is no cluster of its own.
   const [first, ...others] = fes.filter(
@@ -92,7 +98,7 @@ function onlyCluster(all: readonly RoleGroup[]): string | undefined {
   return first?.cluster;
 }
 
-/** The group `fe` may hold the FEs of all clusters, for a playbook that runs on one at a time. */
+/** Refuses an FE group that spans several clusters, as it may for a playbook that runs on one cluster at a time. */
 function refuseClustersWithin(chosen: readonly RoleGroup[], named: readonly RoleGroup[]): void {
   const fes = chosen.filter(({ role }) => isFe(role));
   for (const { group } of fes) {
@@ -108,7 +114,7 @@ function refuseClustersWithin(chosen: readonly RoleGroup[], named: readonly Role
 
 const TRUST = ['common', 'likely', 'starrocks'];
 
-/** Refuses a group that brings further machines, where one with a clearer name says which machines have such a node. */
+/** Refuses a group that adds machines to a role which a more clearly named group already defines. */
 function refuseRivals(chosen: readonly RoleGroup[], all: readonly RoleGroup[]): void {
   const isWhole = ({ role }: RoleGroup): boolean => role === 'fe' || !isFe(role);
   for (const one of chosen) {

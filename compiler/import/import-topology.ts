@@ -17,7 +17,7 @@ import { isStarGo, serversOfTopology } from './stargo-topology.ts';
 import { type FoundCluster, type Imported, writeClusterYaml } from './write.ts';
 import { readYamlInventory } from './yaml-inventory.ts';
 
-/** Tells a topology or an inventory from an env file. */
+/** Whether the text is a topology or an inventory rather than an env file. */
 export const isTopology = (text: string): boolean => isIni(text) || /^\s*(fe_servers|hosts|children)\s*:/m.test(text);
 
 /**
@@ -50,7 +50,9 @@ export function readTopology(written: string, ledger: Ledger, out: string): Inve
   return isStarGo(root) ? serversOfTopology(root, ledger) : readYamlInventory(root, ledger);
 }
 
-/** Reads every value as text, as the older inventories have it: the key that takes a value knows its kind. */
+/**
+ * Reads every value as text, as in an INI inventory. The key of cluster.yaml that gets a value decides its type later.
+ */
 function readYaml(text: string, out: string): Keys {
   const { root } = parse(text);
   const tool = root === null ? undefined : toolWithoutImport(root, out);
@@ -58,7 +60,7 @@ function readYaml(text: string, out: string): Keys {
   const document = parseDocument(text, { schema: 'failsafe', merge: true, prettyErrors: false });
   const [error] = document.errors;
   if (error !== undefined) throw new Unclear(`Line ${lineAt(text, error.pos[0])} is not valid YAML: ${error.message}.`);
-  // Both tools read YAML 1.1, in which a number with a leading zero is octal.
+  // Ansible and StarGo read YAML 1.1, in which a number with a leading zero is octal.
   visit(document, {
     Scalar(place, scalar) {
       const { type, value } = scalar;

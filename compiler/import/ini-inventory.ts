@@ -9,7 +9,10 @@ const linesOf = (text: string): string[] => text.split(/\r\n|\n|\r/).map(line =>
 
 const isComment = (line: string): boolean => /^([#;]|$)/.test(line);
 
-/** Tells an inventory with groups in brackets from YAML, whose texts may hold such lines too. */
+/**
+ * Whether the text is an INI inventory. YAML can have lines such as `[fe]` too, so the first line must not look like
+ * YAML.
+ */
 export function isIni(text: string): boolean {
   const lines = linesOf(text).filter(line => !isComment(line));
   return !/^([-{%]|[^\s[]+\s*:(\s|$))/.test(lines[0] ?? '') && lines.some(line => HEAD.test(line));

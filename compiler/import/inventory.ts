@@ -8,11 +8,11 @@ export interface Group {
   readonly name: string;
   readonly parents: Set<Group>;
   readonly children: Set<Group>;
-  /** Without those of its children. */
+  /** The group's own machines, without those of its children. */
   readonly machines: Set<string>;
-  /** The groups below which a YAML file lists machines of this one. */
+  /** The parent groups under which a YAML inventory lists machines of this group. */
   readonly listedBelow: Set<string>;
-  /** The one that wins comes first. */
+  /** Ordered by precedence, the highest first. */
   readonly variables: Given[];
   /** Its `ansible_group_priority`. */
   priority: number;
@@ -20,11 +20,11 @@ export interface Group {
 
 export interface Machine {
   readonly groups: Set<Group>;
-  /** The one that wins comes first. */
+  /** Ordered by precedence, the highest first. */
   readonly variables: Given[];
 }
 
-/** The groups and machines of an inventory, as Ansible has them. Either may stand in several places, and is one all the same. */
+/** The groups and machines of an inventory. As in Ansible, all mentions of one name are merged. */
 export class Inventory {
   readonly groups = new Map<string, Group>();
   readonly machines = new Map<string, Machine>();
@@ -89,7 +89,10 @@ export class Inventory {
   }
 }
 
-/** A set also visits what is added to it, and each group once. */
+/**
+ * Returns the groups and all that are reachable from them. Iterating a set also visits what is added meanwhile, each
+ * group once.
+ */
 function reached(groups: Iterable<Group>, way: 'parents' | 'children'): Group[] {
   const all = new Set(groups);
   for (const group of all) for (const next of group[way]) all.add(next);
@@ -104,7 +107,9 @@ export const withChildren = (groups: Iterable<Group>): Group[] => reached(groups
 export const machinesOf = (groups: Iterable<Group>): Set<string> =>
   new Set(withChildren(groups).flatMap(({ machines }) => [...machines]));
 
-/** Returns the length of the longest way up to `all`. Groups that hold each other end it after one round. */
+/**
+ * Returns the length of the longest path up to `all`. The number of ancestors bounds it, in case groups form a cycle.
+ */
 function depthOf(group: Group): number {
   const most = withParents([group]).length;
   let depth = 0;

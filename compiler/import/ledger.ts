@@ -1,7 +1,7 @@
 import { grouped } from './grouped.ts';
 import { isKeys, type Keys, keysOf } from './mapping.ts';
 
-/** One thing that the file of another tool says. */
+/** One key and its value in another tool's file. */
 export interface Given {
   /** The part of the file, for the user: `global`, `fe_servers`, `the group be`. */
   readonly part: string;
@@ -19,8 +19,8 @@ export interface Given {
 type Place = Pick<Given, 'part' | 'machine'>;
 
 /**
- * Knows every key of a file, and which of them reached cluster.yaml. A value is read only through it, so a key that the
- * import does not know, or whose value it does not understand, is always named.
+ * Tracks every key of the imported file, and which of them reached cluster.yaml. All values are read through it, so
+ * every key that the import does not know or understand is reported to the user.
  */
 export class Ledger {
   private readonly unused = new Set<Given>();
@@ -42,14 +42,14 @@ export class Ledger {
   }
 
   /**
-   * Reads a setting. The first one with one of the names counts, and others are used only if they say the same.
+   * Reads a setting. The first with one of the names wins; later ones count as imported only if their value is equal.
    * @param read returns undefined for a value that cluster.yaml cannot take
    */
   take<T>(from: readonly Given[], names: readonly string[], read: (text: string) => T | undefined): T | undefined {
     return this.first(from, names, ({ text }) => (text === null ? undefined : read(text)));
   }
 
-  /** Does the same for a setting that may also be a list, which StarRocks writes with `;`. */
+  /** Like `take`, for a setting that may also be a list. The entries are joined with `;`, as StarRocks writes them. */
   takeList<T>(from: readonly Given[], names: readonly string[], read: (text: string) => T | undefined): T | undefined {
     return this.first(from, names, ({ text, items }) => {
       const all = text ?? items?.join(';');

@@ -14,7 +14,7 @@ const FOLDERS = definitions.folders.properties;
 const SSH = definitions.defaults.properties.ssh.properties;
 const HEAP = definitions.resources.properties.fe_heap;
 
-/** The nodes of one machine, and the entry of `hosts` that describes them. */
+/** Builds the entry of `hosts` for the nodes of one machine. */
 export class MachineEntry {
   private readonly servers: readonly Server[];
   private readonly ledger: Ledger;
@@ -51,14 +51,14 @@ export class MachineEntry {
     });
   }
 
-  /** Returns what differs from root at port 22. */
+  /** Returns the SSH settings that differ from root on port 22. */
   private login(): Keys {
     const own = this.servers.flatMap(({ settings }) => settings.filter(({ machine }) => machine !== null));
     const all = [...own, ...this.servers.flatMap(({ settings }) => settings)].filter(({ isConf }) => !isConf);
     const user = this.ledger.take(all, LOGIN_NAMES.user, text => textAs(text, SSH.user)) ?? 'root';
     const port = this.ledger.take(all, LOGIN_NAMES.port, text => textAs(text, SSH.port)) ?? 22;
     const isRoot = user === 'root';
-    // Every other user needs sudo, so a file that forbids it is named.
+    // Any user but root needs sudo, so a setting that turns it off stays unused and is reported.
     this.ledger.take(all, LOGIN_NAMES.sudo, text => isRoot || textAs(text, SSH.sudo) === true || undefined);
     return { ...(isRoot ? {} : { user, sudo: true }), ...(port === 22 ? {} : { port }) };
   }
@@ -117,7 +117,10 @@ export class MachineEntry {
     return keysWithValues(Object.fromEntries(ports));
   }
 
-  /** The folders of further instances follow from that of the first, so other ones stay unused. */
+  /**
+   * Returns the folder of the first BE. Those of further BEs are derived from it, so any that differ are reported as
+   * not imported.
+   */
   private folderOfBes([first, ...others]: readonly Server[], names: readonly string[]): Clean | undefined {
     const folder = this.value(first, names, FOLDERS.be_log);
     if (typeof folder !== 'string') return undefined;
@@ -129,7 +132,8 @@ export class MachineEntry {
   /** Returns the lines that `fe_conf` or `be_conf` takes. */
   private conf({ settings }: Server, kind: 'fe' | 'be'): Keys {
     const all = settings.filter(({ isConf }) => isConf);
-    // The compiler refuses `run_mode: shared_data` with the text to write. Without the line, the data would be on BEs.
+    // Keep `run_mode: shared_data`, so that the compiler refuses it and says what to write. Dropping it would silently
+    // put the data on BEs.
     const names = all.map(({ name }) => name).filter(name => name === 'run_mode' || !refuseKey(name, `${kind}_conf`));
     const lines = names.map((name): [string, Clean | undefined] => {
       const text = this.ledger.take(all, [name], one => (one.includes('{{') ? undefined : one));
@@ -142,7 +146,7 @@ export class MachineEntry {
 
 const STORAGE = ['storage_dir', 'storage_root_path'];
 const LOGS = ['log_dir', 'sys_log_dir', 'LOG_DIR'];
-/** The former name of one port, and that of another in cn.conf. */
+/** Other names of BE ports: `webserver_port` is a former name, and cn.conf uses `thrift_port`. */
 const OTHER_NAMES: Partial<Record<BePortName, readonly string[]>> = {
   be_http_port: ['webserver_port'],
   be_port: ['thrift_port'],

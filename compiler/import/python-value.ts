@@ -6,8 +6,8 @@ const LITERAL = new RegExp(String.raw`^(?:(${SCALAR})|\[(${ITEMS})\]|(${ITEMS}))
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', t: '\t', r: '\r', '\\': '\\', '"': '"', "'": "'" };
 
 /**
- * Reads a value of an INI inventory. Ansible takes a literal of Python, behind which a comment may stand. All else is
- * text, with whatever stands behind it.
+ * Reads a value of an INI inventory as Ansible does: a Python literal, optionally followed by a comment. Anything else
+ * is text up to the end of the line.
  */
 export function pythonValue(written: string): string | string[] {
   const [, scalar, list, tuple] = LITERAL.exec(written) ?? [];

@@ -27,7 +27,9 @@ function clean(key: string, text: string): string {
   return (kind === undefined ? undefined : readKind(kind, asAscii(text))) ?? text;
 }
 
-/** Reads the signs around key and value as what they look like. The value itself may be in any language. */
+/**
+ * Replaces look-alike characters in the key, the `=` and the quotes. The value may be in any language, and keeps them.
+ */
 const plainSigns = (line: string): string =>
   line
     .replaceAll(withoutWidth, '')

@@ -25,7 +25,7 @@ const words: readonly (readonly [Role, RegExp])[] = [
   ['cn', /^(cn|compute|computenode)s?\d*$/i],
 ];
 
-/** Reads a whole word: `backup` and `bench` are no BEs. */
+/** Returns the role that a whole word names: `backup` and `bench` do not match `be`. */
 export const roleOf = (word: string): Role | undefined => words.find(([, form]) => form.test(word))?.[0];
 
 export const isFe = (role: Role): boolean => role !== 'be' && role !== 'cn';

@@ -10,7 +10,7 @@ export interface SettingLine {
 
 const WITH_LINES = /^((fe|be)_(conf|env|secrets)|folders|ulimits)$/;
 
-/** Tells whether the cluster keeps its machines, its data and its kind of storage without the line. */
+/** Whether an import may drop the line: the cluster keeps its machines, its data and its kind of storage without it. */
 export const canLeaveOut = ({ key, name }: SettingLine): boolean =>
   WITH_LINES.test(key) && (key === 'folders' ? name.endsWith('_log') : name !== 'run_mode');
 
@@ -23,7 +23,7 @@ export function takeLines(entry: Keys, isTaken: (line: SettingLine) => boolean):
     if (key === 'instances' && Array.isArray(below)) return below.map(restOf);
     if (!isKeys(below)) return below;
     if (key === 'be') return restOf(below);
-    // Without its keys, a compute node is still there.
+    // An emptied `cn` becomes `true`, so that the compute node is not lost.
     if (key === 'cn') return orTrue(restOf(below));
     if (!WITH_LINES.test(key)) return below;
     const lines = Object.entries(below).map(([name, value]) => ({ key, name, value }));

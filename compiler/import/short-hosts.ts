@@ -1,7 +1,7 @@
 import { canonical } from '../emit/wish.ts';
 import { type Keys, keysOf, keysWithValues } from './mapping.ts';
 
-/** A host adds its own lines to those of `defaults`. */
+/** Keys whose lines at a host are merged with those in `defaults`. */
 const LINES: ReadonlySet<string> = new Set([
   ...['ports', 'fe_conf', 'be_conf', 'fe_env', 'be_env', 'fe_secrets', 'be_secrets', 'fe_files', 'be_files'],
 ]);
@@ -14,12 +14,12 @@ const SHARED = [
 ];
 
 /**
- * Says the same as the whole entries in fewer lines: values that all machines share move into `defaults`, and an entry
- * with nothing else is its address.
+ * Shortens the host entries without changing their meaning: values that all machines share move into `defaults`, and an
+ * entry with no other keys becomes a bare address.
  */
 export function shortHosts(entries: readonly Keys[]): { readonly defaults: Keys; readonly hosts: readonly unknown[] } {
   const shared = keysWithValues(Object.fromEntries(SHARED.map(key => [key, sharedValue(key, entries)])));
-  // Of thirty machines with three FEs, the three are named.
+  // If most machines have no FE, make that the default and mark the few that have one.
   const hasFewFes = entries.filter(({ fe }) => fe === 'none').length > entries.length / 2;
   const hosts = entries.map(entry => {
     const own = Object.entries(entry).map(([key, value]) => {

@@ -14,18 +14,18 @@ import { type Keys, keysOf, keysWithValues } from './mapping.ts';
 import { canLeaveOut, type SettingLine, secretNotes, takeLines, withSecretsAsVariables } from './setting-lines.ts';
 import { shortHosts } from './short-hosts.ts';
 
-/** Where a reader learnt of each kind of node on a machine: `group fe`, `SHOW BACKENDS`. */
+/** Where the import found each kind of node of a machine: `group fe`, `SHOW BACKENDS`. */
 export type Origins = Readonly<Partial<Record<'fe' | 'be' | 'cn', string>>>;
 
 export interface FoundHost {
-  /** Its whole entry of `hosts`, with secrets as they are. */
+  /** The machine's complete entry of `hosts`, with secrets still in plain text. */
   readonly entry: Keys;
   readonly origins: Origins;
 }
 
-/** What a reader found. Undefined stands for something that its source does not say. */
+/** The cluster that an import found. A value is undefined if the source does not have it. */
 export interface FoundCluster {
-  /** The first sentence of the file: where it comes from, and what that source never says. */
+  /** The sentence at the top of the file: its source, and what that source cannot tell. */
   readonly title: string;
   readonly name?: string | undefined;
   readonly version: string | null;
@@ -45,7 +45,7 @@ export interface Written {
   readonly text: string;
   /** For each machine: the nodes that the compiler finds for it in the text, and where they came from. */
   readonly machines: readonly { readonly address: string; readonly nodes: string }[];
-  /** Sentences about what a person must check or add; they stand at the top of the text too. */
+  /** Sentences about what the user must check or add. The text repeats them in its header. */
   readonly notes: readonly string[];
   readonly problems?: never;
 }
@@ -54,7 +54,7 @@ export interface NotWritten {
   readonly text: null;
   /** At least one sentence. */
   readonly problems: readonly string[];
-  /** The text that does not compile, if it came so far. */
+  /** The text that does not compile, if the import got as far as writing one. */
   readonly draft?: string;
   readonly notes?: never;
 }
@@ -73,7 +73,7 @@ function compiled(found: FoundCluster, entries: readonly Keys[]): Imported {
   const notes = [...new Set([...found.notes, ...replication.notes, ...secretNotes(entries)])];
   const text = header(found.title, notes) + body(found, entries, replication.replicas);
   const { cluster, diagnostics } = readCluster({ file: 'cluster.yaml', text, previous: undefined });
-  // Settings have the forms in which somebody wrote them on the machines.
+  // Normalize the values, which are still spelt as they were on the machines.
   if (cluster !== null) return { text: inCleanForm(text), machines: machinesOf(cluster, found), notes };
   const errors = diagnostics.filter(({ severity }) => severity === 'error');
   const lines = optionalLines(text);
@@ -112,7 +112,7 @@ const optionalLines = (text: string): Map<number, SettingLine> =>
       .map(({ line, scalar }) => [lineAt(text, scalar.range?.[0] ?? 0), line]),
   );
 
-/** Returns all lines `name: value` that stand below a key. */
+/** Returns all `name: value` lines that are nested under a key. */
 function linesIn(document: Document): { readonly line: SettingLine; readonly scalar: Scalar }[] {
   const found: { line: SettingLine; scalar: Scalar }[] = [];
   visit(document, {

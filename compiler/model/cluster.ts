@@ -14,8 +14,8 @@ type OtherInCluster = 'cluster' | 'starrocks' | 'master_host' | 'images';
 type SameInJson = 'version' | 'master_host' | 'fe_ports' | 'password_env';
 
 /**
- * cluster.yaml with every default filled in and every rule checked. The emitters render it. Each setting has the name
- * that it has in cluster.yaml; only what the compiler works out has a place here.
+ * cluster.yaml with every default filled in and every rule checked. The emitters render it. Settings keep their names
+ * from cluster.yaml and inherit their types from the schema; only derived values are declared here.
  */
 export interface Cluster extends Omit<ClusterValues, OtherInCluster>, Pick<ClusterJson, SameInJson> {
   readonly name: string;
@@ -30,7 +30,7 @@ export interface Cluster extends Omit<ClusterValues, OtherInCluster>, Pick<Clust
       ClusterValues['images'][Name]
     >;
   };
-  /** null if the deploy brings no login. */
+  /** null if the deploy does not log in to a registry. */
   readonly registry_login: RegistryLogin | null;
   /** In the order of cluster.yaml. */
   readonly hosts: readonly Host[];
@@ -41,31 +41,31 @@ type OtherInHost = 'ssh' | `${'fe' | 'be'}_${'conf' | 'files' | 'secrets'}`;
 export interface Host extends Omit<HostValues, OtherInHost>, Pick<CompiledHost, 'address' | 'ssh'> {
   readonly fe: Fe | null;
   readonly be: readonly Be[];
-  /** null on every host but the one that watches the cluster. */
+  /** null except on the monitoring host. */
   readonly monitoring: Monitoring | null;
-  /** null on a host to which no clients connect. */
+  /** null on a host that runs no HAProxy. */
   readonly proxy: ClientProxy | null;
 }
 
 /** HAProxy in front of the FEs. */
 export interface ClientProxy extends Omit<ClientsValues, 'hosts'> {
-  /** Addresses of all hosts with one. */
+  /** Addresses of all hosts that run HAProxy. */
   readonly hosts: readonly string[];
 }
 
 /** Prometheus, Alertmanager and Grafana, which run on one host of the cluster. */
 export interface Monitoring extends Pick<MonitoringValues, 'ports' | 'retention'> {
-  /** Nobody gets the alerts if alertmanager.yml is not among them. */
+  /** Without an alertmanager.yml among these files, alerts are sent nowhere. */
   readonly alertmanager_files: readonly ContainerFile[];
 }
 
-/** A file of cluster.yaml, or a file or folder of the machine, that a container gets beside the compiled ones. */
+/** An extra file that a container mounts: a text from cluster.yaml, or a file or folder that is on the machine. */
 export interface ContainerFile {
   /** Absolute path in the container. */
   readonly target: string;
   /** Path on the machine: absolute, or `./…` in the host's folder. */
   readonly source: string;
-  /** null if it is on the machine already. */
+  /** The content; null if the file is already on the machine. */
   readonly text: string | null;
 }
 
@@ -77,7 +77,7 @@ interface Service {
   /** Ports that only the conf file opens, by name. */
   readonly conf_ports: Readonly<Record<string, number>>;
   readonly files: readonly ContainerFile[];
-  /** Variables of the run by the variables of the container that get their values. */
+  /** Maps each secret variable of the container to the environment variable of the run that holds its value. */
   readonly secrets: Readonly<Record<string, string>>;
 }
 

@@ -12,7 +12,7 @@ export interface AlertRule {
   readonly summary: string;
   /** The operator's next step. */
   readonly next: string;
-  /** For the reader of the rule, in lines: reasons, and releases without the metric. */
+  /** A comment above the rule in alerts.yml, possibly of several lines: reasons, and releases that lack the metric. */
   readonly note?: string;
 }
 

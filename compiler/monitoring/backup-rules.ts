@@ -5,8 +5,9 @@ import { BACKUP_TIMES } from './backup-times.ts';
 import { series } from './promql.ts';
 
 /**
- * Returns the alert rules about backups. Silence is no health: they fire too if nobody reports a backup.
- * @param areProven false for snapshots of a whole cluster, which StarRocks cannot restore beside it
+ * Returns the alert rules about backups. One of them fires if no backup is reported at all.
+ * @param areProven whether backups get test restores; false for snapshots of a whole cluster, which StarRocks cannot
+ *   restore next to the running one
  */
 export function backupRules(
   cluster: string,

@@ -1,16 +1,18 @@
-/** When the last backup that counts began, and the last one that has proven itself, in seconds since 1970. */
+/**
+ * The metrics for the start of the last good backup, and of the last one that passed a test restore, in Unix seconds.
+ */
 export const BACKUP_TIMES = {
   last: 'starrocks_last_backup_timestamp_seconds',
   proven: 'starrocks_last_proven_backup_timestamp_seconds',
-  /** Is there only while the newest backup lacks something or is damaged. */
+  /** Exists only while the newest backup is incomplete or damaged. */
   flawed: 'starrocks_incomplete_backup_timestamp_seconds',
 } as const;
 
 type Times = Readonly<Partial<Record<keyof typeof BACKUP_TIMES, Date | null>>>;
 
 /**
- * Returns backups.yml, which lies beside alerts.yml and is written by each backup: rules whose results are the times. So Prometheus learns them from a file that it reads anyway, and
- * still knows them after a restart.
+ * Returns backups.yml, which each backup writes next to alerts.yml. Its recording rules return the backup times as
+ * constants, so Prometheus gets them from a file that it reads anyway, and still has them after a restart.
  */
 export function backupTimes(cluster: string, times: Times): string {
   const rules = (['last', 'proven', 'flawed'] as const).flatMap(kind => {

@@ -9,7 +9,7 @@ export interface Row {
 }
 
 interface Dashboard {
-  /** Grafana's name for it, in its address: at most 40 letters, digits and hyphens. */
+  /** Identifies the dashboard in its URL: at most 40 letters, digits and hyphens. */
   readonly uid: string;
   readonly title: string;
 

@@ -4,7 +4,7 @@ import { dashboardUids } from './dashboard-uids.ts';
 import { lines } from './panels.ts';
 import { series } from './promql.ts';
 
-/** An IPv6 address has brackets in that label. */
+/** Matches the `backend` label of the chosen hosts. An IPv6 address has brackets there. */
 const OF_CHOSEN_HOSTS = String.raw`backend=~"\\[?($host)\\]?:.+"`;
 
 /** Returns monitoring/nodes.json, the dashboard that shows what each FE and BE is busy with. */

@@ -16,12 +16,12 @@ export function overview({ name, backup }: Cluster): string {
   const leader = of('node_info', { type: 'is_master' });
   const firing = (labels: Readonly<Record<string, string>> = {}): string =>
     of('ALERTS', { alertstate: 'firing', ...labels });
-  // An alert about a BE that leaves has no host, and one about disks fires for each of them.
-  // An IPv6 address has brackets in the label `backend`.
+  // The table takes the host from the label `backend`, because an alert about a leaving BE has no `host`; an IPv6
+  // address has brackets there. It groups alerts, because a disk alert fires once for each disk.
   const hostOfBackend = String.raw`\\[?([^\\]]+)\\]?:[0-9]+`;
   const repairs = `sum by (cluster) (${of('starrocks_fe_scheduled_pending_tablet_num', { type: 'REPAIR' })} + ${of('starrocks_fe_scheduled_running_tablet_num', { type: 'REPAIR' })})`;
   const wrong = `count by (cluster, severity, alertname, host, service) (label_replace(${firing()}, "host", "$1", "backend", "${hostOfBackend}"))`;
-  // After a rollout over a large cluster, all names would lie on one another.
+  // Show only ten nodes: after a rollout over a large cluster, the names of all would overlap.
   const wereDown = `bottomk(10, avg_over_time(${of('up')}[$__range] @ end()) < 1)`;
   const diskUsed = `max by (host, service) (1 - ${of('starrocks_be_disks_avail_capacity')} / ${of('starrocks_be_disks_total_capacity')})`;
   const uids = dashboardUids(name);
@@ -81,7 +81,7 @@ export function overview({ name, backup }: Cluster): string {
             description:
               "Repairs that the leader has queued or runs, from release 3.5.6 on. It queues none that no BE can take: SHOW PROC '/statistic' counts all unhealthy tablets.",
             query: {
-              // All other FEs say 0. So may the leader while a BE is down, and that must not look healthy.
+              // Only the leader reports repairs. It may report 0 while a BE is down, and that must not look healthy.
               expr: `(${repairs} > 0 or ${repairs} unless on (cluster) ${of('up', { role: 'be' })} == 0) and on (cluster) ${leader}`,
             },
             steps: { yellow: 1 },

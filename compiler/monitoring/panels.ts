@@ -1,4 +1,4 @@
-/** Panels of a Grafana dashboard, valid by Grafana's own schema (grafana/grafana-foundation-sdk, jsonschema/). */
+/** Grafana dashboards and their panels, valid by Grafana's own schema (grafana/grafana-foundation-sdk, jsonschema/). */
 
 export interface Query {
   readonly expr: string;
@@ -26,7 +26,7 @@ interface Words {
 
 type Color = 'green' | 'yellow' | 'orange' | 'red' | 'blue' | 'gray';
 
-/** Stands in place of a value. */
+/** A coloured text that is shown instead of a value. */
 interface Word {
   readonly text: string;
   readonly color: Color;
@@ -34,7 +34,7 @@ interface Word {
 
 const UNKNOWN: Word = { text: 'Unknown', color: 'orange' };
 
-/** From this value on, a number has this colour. */
+/** The value from which a number gets each colour. */
 type Steps = Readonly<Partial<Record<'yellow' | 'red', number>>>;
 
 const thresholds = ({ yellow, red }: Steps): object => ({
@@ -47,10 +47,10 @@ const thresholds = ({ yellow, red }: Steps): object => ({
 });
 
 /**
- * Shows the newest value in large type on a coloured ground.
- * @param of.show `name`: shows the legend instead of the value
- * @param of.none if there is no value, which Grafana would show in green
- * @param of.words by the value that they replace, which has no unit then
+ * Shows the newest value in large type on a coloured background.
+ * @param of.show `name` shows the legend instead of the value
+ * @param of.none the label for a missing value, which Grafana would otherwise show in green
+ * @param of.words labels that replace certain values; they are shown without the unit
  */
 export function stat(
   of: Words & {
@@ -92,7 +92,10 @@ const tooltip = { mode: 'multi', sort: 'desc' };
 
 const LEGENDS = {
   list: { displayMode: 'list', placement: 'bottom', showLegend: true, calcs: [] },
-  /** Beside the lines, the highest first: of thirty nodes, the one to look at is at the top. It needs half a page. */
+  /**
+   * A table next to the graph, with the highest value first, so that the node to look at is on top. It needs half the
+   * width of the page.
+   */
   ranking: {
     displayMode: 'table',
     placement: 'right',
@@ -147,7 +150,7 @@ interface Column {
   readonly title: string;
   /** In pixels. The columns without it share what is left. */
   readonly width?: number;
-  /** Ground of the cells with these values. */
+  /** The background colour of a cell, by its value. */
   readonly colors?: Readonly<Record<string, Color>>;
 }
 
@@ -183,7 +186,7 @@ export const labelTable = (
   ],
 });
 
-/** An empty cell stays empty: the words for an empty table are not for it. */
+/** Styles a column. It resets `noValue`, or empty cells would show the text that is meant for an empty table. */
 function columnOverride({ title, width, colors = {} }: Column): object {
   const options = Object.fromEntries(Object.entries(colors).map(([value, color]) => [value, { color }]));
   return override(title, {

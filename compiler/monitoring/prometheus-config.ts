@@ -7,7 +7,7 @@ const BY_HAND = `# To try it: prometheus --config.file=prometheus.yml
 
 /**
  * Returns prometheus.yml, a whole configuration. Its paths are relative to the file.
- * @param alertmanager host and port of the one that the deploy runs; null in monitoring/
+ * @param alertmanager host and port of the Alertmanager that the deploy runs; null for the copy in monitoring/
  */
 export const prometheusConfig = ({ name, backup }: Cluster, alertmanager: string | null): string =>
   `# ${NOTICE}

@@ -12,7 +12,7 @@ import { prometheusConfig } from './prometheus-config.ts';
 import { targets } from './targets.ts';
 import { monitoringKinds, toolName } from './tool-kinds.ts';
 
-/** Returns the containers that watch the cluster; none on a host that does not. */
+/** Returns the services of Prometheus, Alertmanager and Grafana; none except on the monitoring host. */
 export function toolServices({ address, monitoring }: Host): (readonly [ToolName, ComposeService])[] {
   if (monitoring === null) return [];
   const own = {
@@ -50,7 +50,7 @@ const alertmanager = (address: string, monitoring: Monitoring): ComposeService =
   command: [
     `--config.file=${CONFIG}`,
     `--storage.path=${TOOL_DATA.alertmanager}`,
-    // There is no second one to talk to.
+    // Turn off clustering: there is only one Alertmanager.
     '--cluster.listen-address=',
     ...listen(address, monitoring.ports.alertmanager),
   ],
@@ -76,7 +76,10 @@ receivers: [{ name: nobody }]
 `,
 };
 
-/** The address in the cluster alone: neither of the two has a login. Links in notifications begin with the URL. */
+/**
+ * Listens only on the host's cluster address, because Prometheus and Alertmanager have no login. Links in notifications
+ * begin with the external URL.
+ */
 const listen = (address: string, port: number): string[] => [
   `--web.listen-address=${hostPort(address, port)}`,
   `--web.external-url=http://${hostPort(address, port)}/`,
@@ -88,9 +91,9 @@ const grafana = (address: string, { ports }: Monitoring): ComposeService => ({
     GF_SERVER_DOMAIN: bracketed(address),
     GF_SERVER_HTTP_PORT: `${ports.grafana}`,
     GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: `${PROVISIONING}/dashboards/overview.json`,
-    // Docker hands the proxy of the machine to every container, and that may not know this address.
+    // Docker passes the machine's HTTP proxy to every container, and that proxy may not reach this address.
     NO_PROXY: address,
-    // Everybody may look. Nobody can log in, so there is no password either.
+    // Anonymous users may view. Logins are off, so there is no password to manage.
     GF_AUTH_ANONYMOUS_ENABLED: 'true',
     GF_AUTH_DISABLE_LOGIN_FORM: 'true',
     GF_AUTH_BASIC_ENABLED: 'false',

@@ -131,7 +131,7 @@ function allocateHost(
   });
 }
 
-/** `collisionsOfFes` reports collisions among these. */
+/** Whether the claim is one of the FE's standard ports. `collisionsOfFes` reports collisions among those. */
 const isOfFes = ({ owner, name }: Claim): boolean => owner === 'the FE' && fePortNames.some(port => port === name);
 
 const confClaims = (ports: InstanceRequest['conf_ports'], owner: string): Claim[] =>

@@ -5,7 +5,7 @@ import { type BePortName, bePortNames, fePortNames } from './names.ts';
 /** The ports that the previous cluster.json assigned. */
 export interface Allocations {
   readonly fe: Partial<FePorts>;
-  /** By {@link beKey}. */
+  /** Keyed by `beInstanceKey`. */
   readonly be: ReadonlyMap<string, Partial<BePorts>>;
 }
 
@@ -14,7 +14,7 @@ export const beKey = (address: string, index: BeIndex): string => `${address}/${
 /**
  * Reads the ports from a previous cluster.json of any release, and ignores everything that is not a valid port.
  * @param previous parsed JSON, or undefined if there is none
- * @param tried whether nothing was deployed with them; then only BEs that share a machine keep theirs
+ * @param tried true if these ports were never deployed; then only BEs that share a machine keep theirs
  */
 export function readAllocations(previous: unknown, tried = false): Allocations {
   const be = new Map<string, Partial<BePorts>>();

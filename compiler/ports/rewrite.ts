@@ -67,7 +67,7 @@ const instancesOf = (be: Tree | undefined): ReadonlyMap<number, Tree> =>
   typeof be === 'object' && 'instances' in be && be['instances'] instanceof Map ? be['instances'] : new Map();
 
 function editHost(root: YAMLMap, entry: unknown, address: string, tree: { [key: string]: Tree }, text: string): Edit[] {
-  // A list at the host would hide the one in `defaults`, and the storage folders in it.
+  // A new `be.instances` at the host would hide the list in `defaults`, with its storage folders.
   const defaults = valueAt(root, 'defaults');
   const be = isMap(entry) ? valueAt(entry, 'be') : undefined;
   const own = isMap(be) && be.has('instances');

@@ -20,7 +20,7 @@ export const confNames: Readonly<Record<ConfFile, ReadonlySet<string>>> = {
   be_conf: new Set([...bitsOfBe.keys(), ...names.be_numbers, ...names.be_truths, ...names.be_others]),
 };
 
-/** Without those that are also keys of a conf file. */
+/** The names of session variables, except those that are also keys of a conf file. */
 export const sessionVariables: ReadonlySet<string> = new Set(names.session);
 
 /** The kinds of values that StarRocks reads in its own way. `memory` is `10G` or a percentage. */
@@ -38,8 +38,8 @@ const feKinds: readonly (readonly [ConfKind, RegExp])[] = [
 const ofBe = { numbers: new Set(names.be_numbers), truths: new Set(names.be_truths), others: new Set(names.be_others) };
 
 /**
- * Returns the kind of a key's values, or undefined if every text is one, or nobody knows. Sources: the defaults of an FE,
- * and the types and names in config.h.
+ * Returns the kind of a key's values, or undefined if the key takes any text or is unknown. Sources: the defaults of an
+ * FE, and the types and names in config.h.
  */
 export function confKind(file: ConfFile, name: string): ConfKind | undefined {
   if (file === 'fe_conf') {
@@ -56,11 +56,17 @@ export function confKind(file: ConfFile, name: string): ConfKind | undefined {
 
 const ofJavaInt: ReadonlySet<string> = new Set(names.fe_int);
 
-/** Returns the largest whole number that a node reads for a key. For an FE, by the column `Type` of real ones of 4.1 and 4.2. */
+/**
+ * Returns the largest integer that a node accepts for a key. The FE's types come from the column `Type` that real FEs
+ * of 4.1 and 4.2 show.
+ */
 export function largestOf(file: ConfFile, name: string): bigint {
   const bits = file === 'be_conf' ? (bitsOfBe.get(name) ?? 64n) : ofJavaInt.has(name) ? 32n : 64n;
   return 2n ** (bits - 1n) - 1n;
 }
 
-/** An FE reads every other text as false, but for these keys it does not start then (ConfigBase.validateConfValue). */
+/**
+ * Keys for which an FE does not start with any value but `true` or `false` (ConfigBase.validateConfValue). For other
+ * boolean keys it reads such a value as false.
+ */
 export const onlyTrueOrFalse: ReadonlySet<string> = new Set(['http_request_ssl_verification_required']);

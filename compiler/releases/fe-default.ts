@@ -19,14 +19,14 @@ export function everyDefault(name: string): string[] {
   return typeof known === 'string' ? [known] : Object.values(known);
 }
 
-/** Tells whether an FE that nobody has told otherwise derives the value from its machine. */
+/** Whether an FE derives the default of this key from its machine. */
 export const isDerived = (name: string): boolean => entryOf(name) === '*';
 
-/** The only series whose source nobody has read: a default that is new in 4.1 may be new in 4.0 already. */
+/** The only series whose defaults were not checked: a default that is new in 4.1 may already be new in 4.0. */
 const UNREAD = '4.0';
 
 /**
- * Tells whether an FE of this release has the value although nobody has set it.
+ * Tells whether the value is the default of an FE of this release.
  * @returns null if that is not known: the key or the release is too new, or the FE derives the value from its machine
  */
 export function isFeDefault(name: string, value: string, release: string): boolean | null {

@@ -3,9 +3,9 @@ import table from './live-settings.json' with { type: 'json' };
 import { seriesOf } from './order.ts';
 
 /*
- * Settings of fe.conf and be.conf that StarRocks takes while it runs, by series (`mutable` in Config.java of 3.3 to 4.2,
- * `CONF_m…` in config.h of 3.3 to 4.1). Those of a BE have their defaults. Only what has the same type and default in all
- * patches of a series is there: everything else needs a restart.
+ * Settings of fe.conf and be.conf that StarRocks accepts while it runs, by series (`mutable` in Config.java of 3.3 to
+ * 4.2, `CONF_m…` in config.h of 3.3 to 4.1). BE settings are listed with their defaults. A setting is listed only if
+ * its type and default are the same in all patches of the series; any other needs a restart.
  */
 type Groups<Of> = Readonly<Record<string, Of>>;
 const fe: Groups<readonly string[]> = table.fe;
@@ -30,7 +30,7 @@ const NEEDS_START: Readonly<Record<Node, ReadonlySet<string>>> = {
     ...['tablet_write_log_history_sync_interval_sec', 'enable_safe_mode', 'enable_iceberg_commit_queue'],
     ...['iceberg_commit_queue_timeout_seconds', 'star_client_list_timeout_seconds'],
     ...['star_client_read_timeout_seconds', 'star_client_write_timeout_seconds'],
-    // Open connections, or one of two places, keep the old value.
+    // Open connections keep the old value, or one of the two places that use it does.
     ...['heartbeat_timeout_second', 'thrift_rpc_timeout_ms', 'mysql_server_version'],
     // They delete or move data at once, on all nodes together. A rolling restart leaves time to stop.
     ...['catalog_trash_expire_second', 'recover_with_empty_tablet', 'tablet_sched_be_down_tolerate_time_s'],
@@ -51,10 +51,10 @@ const NEEDS_START: Readonly<Record<Node, ReadonlySet<string>>> = {
     'trash_file_expire_time_sec',
   ]),
 };
-/** It deletes files in the object storage at once. */
+/** Vacuum settings need a restart too, because a live change deletes files in the object storage at once. */
 const VACUUM = /^lake_.*vacuum/;
 
-/** Series in which StarRocks takes each setting, with its default there; '' for an FE. */
+/** For each series, the mutable settings with their defaults; the default is '' for an FE. */
 const read = {
   fe: bySeries(fe, names => names.map(name => [name, ''])),
   be: bySeries(be, Object.entries),
@@ -76,7 +76,7 @@ function bySeries<Of>(groups: Groups<Of>, entries: (of: Of) => (readonly [string
 export const isMutable = (node: Node, name: string, release: string): boolean =>
   read[node].get(seriesOf(release))?.has(name) === true;
 
-/** Returns all that `isMutable` says yes to. */
+/** Returns the names of all settings that a running node of this release accepts. */
 export const mutableSettings = (node: Node, release: string): string[] => [
   ...(read[node].get(seriesOf(release))?.keys() ?? []),
 ];
@@ -89,7 +89,7 @@ export const isLive = (node: Node, name: string, release: string): boolean =>
 export const liveDefault = (node: Node, name: string, release: string): string | null =>
   node === 'fe' ? feDefault(name, release) : (read.be.get(seriesOf(release))?.get(name) ?? null);
 
-/** Settings of a BE that hold a fraction. It stores a text that it refuses as a number all the same. */
+/** BE settings that hold a floating-point number. A BE stores the new text even if it refuses it as a number. */
 export const beFractions: ReadonlySet<string> = new Set(table.be_double);
 
 /**

@@ -1,6 +1,9 @@
 import { SERIES, type Series } from './release-table.ts';
 
-/** Returns `3.3.18` for `3.3.18-0fee310`, the form in StarRocks' rows, whatever names the build. A release candidate keeps its name. */
+/**
+ * Strips the build from a version in StarRocks' rows: `3.3.18-0fee310` becomes `3.3.18`. A suffix such as `-rc01`
+ * stays.
+ */
 export const releaseOf = (version: string): string => version.replace(/-(?!rc\d+$)[^-]*$/, '');
 
 /** Returns the release in an image's tag, or null for a digest alone or a custom tag. */

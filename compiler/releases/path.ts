@@ -52,7 +52,7 @@ const byHand = (from: string, to: string): Detour | null =>
       }
     : null;
 
-/** Returns the strictest limit for a way from metadata of `from` to the series of `to`. */
+/** Returns the strictest floor for a downgrade from `from` to the series of `to`. */
 function floorOf(from: string, to: string): Floor | undefined {
   return FLOORS.filter(({ since, into }) => isAtLeast(from, since) && into === seriesOf(to))
     .sort((a, b) => compareReleases(a.lowest, b.lowest))
@@ -69,8 +69,8 @@ function belowFloor(from: string, to: string): Detour | null {
 }
 
 /**
- * Returns the lowest release of the old series to which the cluster could go back after an upgrade, if the present
- * release is older than that: once an FE runs `to`, the cluster cannot go back to `from`. Returns null if it can.
+ * Returns null if an upgrade from `from` to `to` can be undone. Otherwise returns the lowest release of the old series
+ * that can still read the metadata once an FE has run `to`.
  */
 export function lowestWayBack(from: string, to: string): string | null {
   if (compareReleases(from, to) >= 0) return null;

@@ -32,7 +32,7 @@ export const SERIES: readonly Series[] = [
   { name: '4.2', newest: '4.2.0', date: '2026-11-27', maintained: true, java: 21 },
 ];
 
-/** The release for a new cluster: its series has had several patches, and it has a way back. */
+/** The release for a new cluster: its series has had several patches, and it can be downgraded. */
 export const RECOMMENDED = '4.1.8';
 
 /** The oldest series with which we have tested this program. */
@@ -102,7 +102,7 @@ export const SINCE = {
    * every FE of 3.3 (seen up to 3.3.15) and those of 3.4.0 and 3.4.1 at once (StarRocksFE.java).
    */
   followerDrains: '3.4.2',
-  /** A leader does the same; in earlier releases it could then publish a version twice. */
+  /** A leader also finishes its queries after SIGUSR1; in earlier releases it could then publish a version twice. */
   leaderDrains: '4.0.7',
   /** A BE that stops can keep its ports open until the leader knows (`graceful_exit_wait_for_frontend_heartbeat`). */
   beAwaitsHeartbeat: '3.4.5',

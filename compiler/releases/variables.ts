@@ -2,7 +2,10 @@ import { sessionVariables } from './conf-names.ts';
 import { seriesOf } from './order.ts';
 import table from './variable-defaults.json' with { type: 'json' };
 
-/** SHOW GLOBAL VARIABLES of a new cluster of this series, without what it takes from its machine. */
+/**
+ * The series whose SHOW GLOBAL VARIABLES, on a new cluster, gave the defaults. Values that depend on the machine are
+ * left out.
+ */
 const SERIES = '4.1';
 const defaults: ReadonlyMap<string, string> = new Map(Object.entries(table));
 

@@ -5,7 +5,7 @@ const part = '(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
 
 const leading = `(${part}\\.${part}\\.${part}\\.)`;
 
-/** With all that may stand around an address. */
+/** The longest text that is searched for a mistyped address, including any text around it. */
 const longest = 200;
 
 /** Ranges such as `10-12`, `10~12`, `[10:12]` and `{10..12}`, also with the whole address again after the sign. */

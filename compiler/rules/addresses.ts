@@ -20,7 +20,7 @@ export function checkAddresses(draft: Draft): Finding[] {
   ];
 }
 
-/** The resolver reads such a text as numbers, or as the machine that asks, whatever the machines are called. */
+/** Names that the resolver reads as a numeric address or as localhost, so no machine can be reached by them. */
 const noMachine = /(^|\.)(\d+|0x[0-9a-f]*|localhost)$/i;
 
 /** Short forms of IPv6 addresses at which no machine reaches a node. */
@@ -38,7 +38,7 @@ const REACHED = 'Write the address under which the other machines reach this one
 const OF_EACH = 'Write the address of each machine in an entry of its own.';
 const WITHOUT_PORT = 'Write the address alone; the SSH port goes into `ssh: { port: … }`.';
 
-/** Whether this is how one machine can call another: by its IPv4 address, the short form of its IPv6 address, or its name. */
+/** Whether one machine can reach another by this text: an IPv4 address, a short-form IPv6 address, or a host name. */
 export const isAddress = (text: string): boolean =>
   isIpv4(text) ||
   (shortIpv6(text) === text && !UNUSABLE.some(([start]) => start.test(text))) ||
@@ -47,11 +47,11 @@ export const isAddress = (text: string): boolean =>
     severalAddresses(text) === undefined &&
     meantAddress(text) === undefined);
 
-/** True if every host has a valid address. With a mistake in one, nobody knows yet which machines there are. */
+/** True if every host has a valid address. Otherwise rules cannot tell which machines the cluster has. */
 export const areKnown = (hosts: readonly DraftHost[]): boolean =>
   hosts.every(({ address }) => address !== undefined && isAddress(address.value));
 
-/** True if no entry holds several addresses. Otherwise nobody knows yet how many machines there are. */
+/** True if no entry is a range or a list of addresses. Otherwise rules cannot count the machines. */
 export const areCounted = (hosts: readonly DraftHost[]): boolean =>
   hosts.every(({ address }) => address === undefined || severalAddresses(address.value) === undefined);
 
@@ -142,14 +142,14 @@ function notOneIpv6(value: string, at: Span): Finding[] {
 
 const VERSIONS = { ipv4: 'IPv4', ipv6: 'IPv6' } as const;
 
-/** All machines of a cluster have addresses of one kind. */
+/** Returns the kind of an address. All machines of a cluster must have the same kind. */
 export const kindOf = (address: string): 'name' | 'ipv4' | 'ipv6' =>
   isName(address) ? 'name' : isIpv6(address) ? 'ipv6' : 'ipv4';
 
 /**
- * StarRocks would register a machine by its name or by its address, depending on the FE that leads, and an FE does not start
- * if it is registered by the other one. A node listens and looks up names for the version of IP that its own address has. The
- * fewer ones are wrong.
+ * Refuses a mix of names, IPv4 and IPv6, and reports the addresses that are in the minority. StarRocks would register a
+ * machine by name or by address depending on the leader, and an FE does not start if it is registered the other way. A
+ * node also listens and resolves names only for the IP version of its own address.
  */
 function ofOtherKinds(addresses: readonly Placed<string>[]): Finding[] {
   const valid = addresses.filter(({ value }) => isAddress(value));

@@ -22,14 +22,15 @@ export function checkBackup({ backup }: Draft): Finding[] {
       'Backups go only into an S3 bucket, and not into a folder or another storage.',
       'Write `location: s3://BUCKET/FOLDER`. Without a cloud, run an S3 server on another machine, and name it in `aws.s3.endpoint` under `properties`.',
     );
-  // StarRocks takes these for a pattern, a query or a scheme. With most of them it backs up, and then finds nothing.
+  // StarRocks reads these characters as a pattern, a query or a scheme. With most of them the backup succeeds, but a
+  // restore cannot find it.
   const [sign] = /[?[{:]/.exec(value.replace(/^s3:\/\/[^/]*/, '')) ?? [];
   if (sign !== undefined)
     return refuse(
       `StarRocks cannot restore from a folder with \`${sign}\` in its name.`,
       'Choose a name without `?`, `[`, `{` and `:`.',
     );
-  // A URL leaves these out, and a bucket does not: the backup would be looked for in another place.
+  // URLs drop `.`, `..` and empty folders, but buckets keep them, so the backup would be looked for in the wrong place.
   if (hasUnnamedFolder(value)) return refuse(UNNAMED_FOLDER, 'Write the plain path in the bucket.');
   // This program takes the keys from the run, so those in `properties` do not count.
   const secrets = { ...backup, properties: [] };

@@ -1,5 +1,3 @@
-/** The location, the endpoint and the region of a bucket: each says one thing, and people write one for the other. */
-
 import { isIpv4 } from '../contract/address.ts';
 import type { Finding, Reason } from '../diagnostics/finding.ts';
 import { type Line, type Lines, linesText, valueText } from '../schema/settings.ts';
@@ -24,7 +22,7 @@ export function checkBucketAddress({ location, properties }: Addressed): Finding
   ];
 }
 
-/** Whether the path behind the bucket has `.`, `..` or `//`. Slashes at its ends only part it from the rest. */
+/** Whether the path after the bucket has `.`, `..` or `//`. Extra slashes at its start or end do not count. */
 export const hasUnnamedFolder = (location: string): boolean =>
   /\/\.{1,2}(\/|$)|[^/]\/{2,}[^/]/.test(location.replace(/^\w+:\/\/[^/]*/, ''));
 
@@ -43,7 +41,7 @@ function urlOf(endpoint: string): URL | undefined {
 
 /** @param bucket undefined for another storage than S3 */
 function checkLocation(location: Placed<string>, bucket: string | undefined, endpoint: URL | undefined): Finding[] {
-  // A key of S3 may have a slash, with which it is no URL.
+  // Do not parse this as a URL: an S3 secret key may contain a slash.
   if (/^\w+:\/\/[^/:@[]*:(?!\d+\/)[^@]*@/.test(location.value)) return [inGit('location', location.at, KEYS_ELSEWHERE)];
   if (/^\w+:\/\/.*\s/.test(location.value))
     return refused(location, { message: 'The location has a blank.', hint: 'Choose a name without blanks.' });
@@ -90,7 +88,7 @@ function withoutBucket({ host, pathname }: URL, bucket: string | undefined): str
 
 const OF_AWS = /\b(?:[a-z]{2}|eusc)(?:-[a-z]+)+-\d+|\baws-global/;
 
-/** Other services than AWS name their regions as they like. */
+/** Checks the form of a region: strictly for AWS, and loosely for other services, which choose their own names. */
 function wrongRegion(region: string, endpoint: URL | undefined): Reason | undefined {
   const [meant] = OF_AWS.exec(region.toLowerCase().replaceAll('_', '-')) ?? [];
   const isAws = endpoint === undefined || /\.amazonaws\.com(\.cn)?$/.test(endpoint.hostname);

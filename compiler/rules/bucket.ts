@@ -8,7 +8,7 @@ import { checkSecrets } from './conf-secrets.ts';
 import { inGit, isSurelySecret, variableFor } from './secret-conf.ts';
 import { propertyOf } from './storage-conf.ts';
 
-/** The way to object storage, as `shared_data` and `backup` describe it with StarRocks' names. */
+/** The settings for object storage under `shared_data` or `backup`, with StarRocks' property names. */
 interface BucketLines {
   readonly location: Placed<string> | undefined;
   readonly properties: Lines;
@@ -24,13 +24,12 @@ export const isPlaced = (bucket: BucketLines): boolean =>
 export const hasKeys = (bucket: BucketLines): boolean =>
   hasLine(bucket, 'aws.s3.access_key') && hasLine(bucket, 'aws.s3.secret_key');
 
-/** Message and hint for a bucket of which nobody knows where it is. */
 export const NOWHERE = [
   'The bucket has neither a region nor an endpoint.',
   'Write `aws.s3.region` under `properties`, and for other services than AWS also `aws.s3.endpoint`.',
 ] as const;
 
-/** @param owner `A storage volume`: StarRocks' thing that has these properties */
+/** @param owner the subject of messages, such as `A storage volume` */
 export const checkBucketLines = (bucket: BucketLines, owner: string): Finding[] => [
   ...bucket.properties
     .filter(isSurelySecret)
@@ -40,7 +39,7 @@ export const checkBucketLines = (bucket: BucketLines, owner: string): Finding[] 
   ...checkSecrets(bucket.secrets, bucket.properties, 'properties'),
 ];
 
-/** An FE refuses a property that it does not know, but only when the cluster lives already. */
+/** Reports misspelt properties now. An FE would refuse them only after the cluster is already running. */
 const misspelt = (bucket: BucketLines, owner: string): Finding[] =>
   [...bucket.properties, ...bucket.secrets].flatMap(({ name, key }): Finding[] => {
     const meant = ofS3.includes(name) ? undefined : propertyLike(name);

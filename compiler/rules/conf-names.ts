@@ -15,7 +15,7 @@ export const checkConfNames = ({ hosts, variables }: Draft): Finding[] => [
   ...checkLines(once(hosts.flatMap(({ be_conf }) => be_conf)), 'be_conf'),
 ];
 
-/** All hosts have the lines of `defaults`, and a search for the right spelling takes time. */
+/** Checks a line of `defaults` only once, not for every host, because the search for the right spelling is slow. */
 const once = (lines: Lines): Lines => uniqueBy(lines, line => line.key.start);
 
 const checkLines = (lines: Lines, file: ConfFile): Finding[] =>
@@ -40,7 +40,10 @@ function placeOf(name: string, file: ConfFile): string | undefined {
 const nearestName = (name: string, names: ReadonlySet<string>): string | undefined =>
   nearest(name, [...names], name.length < 15 ? 1 : 2);
 
-/** A name that a newer release may have is left to the deploy, which asks StarRocks. */
+/**
+ * Checks the name of a global variable. An unknown name that resembles no known one passes: a newer release may have
+ * it, and the deploy asks StarRocks.
+ */
 function checkVariable({ name, key: at }: Line): Finding[] {
   if (NOT_GLOBAL.has(name))
     return [{ code: 'E_VALUE', at, message: `\`SET GLOBAL\` cannot change \`${name}\`.`, hint: 'Delete the line.' }];

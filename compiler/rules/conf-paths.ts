@@ -14,7 +14,7 @@ type Kind = 'fe' | 'be';
 /** Refuses paths that a container does not have. StarRocks would not start, or write into the container's own disk. */
 export const checkConfPaths = (draft: Draft): Finding[] =>
   checkEachHost(draft, ({ fe_conf, fe_files, be_conf, be_files }) => [
-    // With its own default, an FE does the same as without the line.
+    // Skip lines that repeat the FE's default: the FE behaves the same without them.
     ...checkLines(
       fe_conf.filter(
         ({ name, value }) => isFeDefault(name, text(value)?.value ?? '', draft.starrocks.version?.value ?? '') !== true,
@@ -44,11 +44,11 @@ export const checkJavaPaths = (draft: Draft): Finding[] =>
     }),
   );
 
-/** Options with a file that the JVM reads. Those with a log or a folder for it to write are none. */
+/** Matches options that name a file for the JVM to read, but not logs or folders that it writes. */
 const readByJava =
   /^-(?:javaagent:|agentpath:|D[\w.-]*(?:conf|config|configuration|configurationFile|config\.file|keytab|keytab\.file|policy|store)==?)(?:file:(?:\/\/)?)?(\/[\w./@+-]+)(?:=|$)/i;
 
-/** Returns the test whether a container has a path. */
+/** Returns a function that tells whether a path exists in the container. */
 function pathsOf(files: Lines, kind: Kind): (path: string) => boolean {
   const mounted = containerFiles(files, kind).map(({ target }) => target);
   return path =>
@@ -61,7 +61,7 @@ function checkLines(lines: Lines, files: Lines, kind: Kind): Finding[] {
   const isThere = pathsOf(files, kind);
   return lines.flatMap(({ name, value }): Finding[] => {
     const written = text(value);
-    // `checkConf` refuses longer ones.
+    // `checkConf` already refuses a value that is too long.
     if (written === undefined || written.value.length > LONGEST_VALUE) return [];
     const paths = written.value
       .replaceAll('${STARROCKS_HOME}', homeOf(kind))

@@ -35,7 +35,7 @@ const portsAmong = (lines: Lines, names: readonly string[]): ConfPorts =>
 
 const HIGHEST = 65_535;
 
-/** Refuses what is not a port. */
+/** Refuses a port setting in `fe_conf` or `be_conf` whose value is not a port number. */
 export const checkConfPorts = (draft: Draft): Finding[] =>
   checkEachHost(draft, ({ fe_conf, be_conf }) => [...checkLines(fe_conf, ofFe), ...checkLines(be_conf, ofBe)]);
 

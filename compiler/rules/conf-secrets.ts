@@ -15,7 +15,7 @@ export const secretLines = (secrets: Lines): Record<string, string> =>
     secrets.flatMap(({ name }) => (isVariable(name) ? [] : [[name, `\${${variableOf(name)}}`] as const])),
   );
 
-/** Returns the variables of the run, by the variables of the container that get their values. */
+/** Maps each secret variable of the container to the environment variable of the run that holds its value. */
 export const secretVariables = (secrets: Lines): Record<string, string> =>
   Object.fromEntries(secrets.map(({ name, value }) => [variableOf(name), text(value)?.value ?? '']));
 
@@ -27,7 +27,7 @@ export const checkConfSecrets = (draft: Draft): Finding[] =>
     ...checkSecrets(ofEnvironment(be_secrets), be_env, 'be_env'),
   ]);
 
-/** Tells whether a text in capitals is surely no name: `AKIAIOSFODNN7EXAMPLE`, `GEHEIM2024`. */
+/** Whether an upper-case text looks like a secret rather than a variable name: `AKIAIOSFODNN7EXAMPLE`, `GEHEIM2024`. */
 const isKeyItself = (text: string): boolean =>
   /^(?=.*\d)[A-Z0-9]{8,}$/.test(text) &&
   !/KEY|SECRET|PASS|PWD|TOKEN|USER|ACCOUNT|S3|AWS/.test(text.replace(/^(AKIA|ASIA)\w*/, ''));
@@ -35,7 +35,7 @@ const isKeyItself = (text: string): boolean =>
 /** Tells whether a text may be shown as the name of a variable that holds a secret. */
 export const isNameOfVariable = (text: string): boolean => isVariable(text) && !isKeyItself(text);
 
-/** Refuses a value that is no name of a variable, and a line that `conf` has too. */
+/** Refuses a value that is not a variable name, and a key that is also set in `conf`. */
 export const checkSecrets = (secrets: Lines, conf: Lines, file: string): Finding[] =>
   secrets.flatMap(({ name, key, value }): Finding[] => {
     const twin = conf.find(line => line.name === name);

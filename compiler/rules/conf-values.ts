@@ -9,9 +9,9 @@ import type { Draft } from './draft.ts';
 import { parseSize } from './size.ts';
 import { truthWord } from './truth-word.ts';
 
-/** How StarRocks reads a value: undefined for both if as people do. */
+/** The result of checking a conf value. Both fields are absent if StarRocks reads the value as intended. */
 export interface ConfValue {
-  /** The text that StarRocks reads as the person means it. */
+  /** The text to write instead, so that StarRocks reads the intended value. */
   readonly clean?: string;
   readonly wrong?: Reason;
 }
@@ -28,16 +28,16 @@ const check = (lines: Lines, reader: ConfReader): Finding[] =>
     return wrong === undefined ? [] : [{ code: 'E_TYPE', at: value.at, ...wrong }];
   });
 
-/** Other rules check the form of these. */
+/** Keys whose values other rules check. */
 const checked = /(_port|log_roll_(num|size_mb))$/;
 
 /** @param name the key, which says of which kind its value is */
 export function readConfValue(name: string, text: string, reader: ConfReader): ConfValue {
-  // `checkConf` refuses longer ones.
+  // `checkConf` already refuses a value that is too long.
   if (text === '' || text.length > LONGEST_VALUE || text.includes('${') || isCompiled(name)) return {};
   const kind = kindOf(name, reader);
   if (kind === undefined || kind === 'truth') return readTruth(name, text, reader, kind === 'truth');
-  // An integer of a BE takes no fraction, and what counts time is one.
+  // Write `30.0` as `30` for a duration: a BE holds durations as integers, which take no fraction.
   const [, whole] = times.some(([end]) => end.test(name)) ? (/^0*(\d+)(?:\.0{1,2})?$/.exec(text) ?? []) : [];
   if (whole !== undefined && whole !== text) return { clean: whole };
   const clean = forms[kind].form.test(text) ? text : numberIn(text, kind, name);
@@ -93,21 +93,24 @@ const times: readonly (readonly [end: RegExp, milliseconds: number])[] = [
   [/_days?$/, 86_400_000],
 ];
 
-/** The same for amounts of memory or disk. */
+/** The units of size in which keys count, by the ends of their names. */
 const sizes: readonly (readonly [end: RegExp, bytes: number])[] = [
   [/_bytes$/, 1],
   [/_(mb|mbytes)$/, 2 ** 20],
   [/_gb$/, 2 ** 30],
 ];
 
-/** Returns a number as StarRocks reads it, where the name of the key says what it counts. */
+/**
+ * Converts a value such as `30s` or `2G` to the plain number that StarRocks reads, in the unit that the key's name ends
+ * with. Returns undefined if it cannot.
+ */
 function numberIn(text: string, kind: keyof typeof forms, name: string): string | undefined {
   const isRead = (clean: string): boolean => forms[kind].form.test(clean);
   if (kind === 'memory') {
     const [, amount, unit] = /^(\d*\.?\d+) *([KMGT])i?b$/i.exec(text) ?? [];
     return amount === undefined ? readKind('share', text, isRead) : `${amount}${unit}`;
   }
-  // Where a fraction may stand, `1,500` is one in half of the world.
+  // `1,500` is ambiguous where fractions are allowed: many countries write 1.5 that way.
   if (kind === 'number' && /^\d+,\d+$/.test(text)) return undefined;
   const whole = readKind('whole', text, isRead);
   if (whole !== undefined) return whole;
@@ -122,7 +125,7 @@ function numberIn(text: string, kind: keyof typeof forms, name: string): string 
   return percent !== undefined && Number(percent) > 0 && isRead(percent) ? percent : undefined;
 }
 
-/** An amount such as `1.1G` has no whole number of bytes, and counts in whole MiB. */
+/** Returns the bytes of an amount. One such as `1.1G`, which is not a whole number of bytes, is rounded down to MiB. */
 function bytesIn(text: string): number | undefined {
   const exact = readKind('bytes', text);
   return exact === undefined ? parseSize(readKind('size', text) ?? '') : Number(exact);

@@ -44,12 +44,12 @@ const owned: ReadonlyMap<string, string> = new Map(
   }),
 );
 
-/** A place in the container, which users copy from the conf file of one. */
+/** Matches a path inside the container, which users copy from a container's conf file. */
 const inContainer = /^(\$\{STARROCKS_HOME\}|\/opt\/starrocks\/)/;
 
 /**
- * Places that the compiler writes itself, and that 0.1.0 let people write. The lines say nothing new and harm nobody, so
- * they may stay.
+ * Paths that the compiler writes itself, but that 0.1.0 let users set. A line with exactly this value is harmless, so
+ * it is still accepted.
  */
 export const ownPlaces: Readonly<Record<string, string>> = {
   spill_local_storage_dir: '/opt/starrocks/be/storage/spill',
@@ -120,7 +120,6 @@ const ignored: Readonly<Record<ConfFile, Readonly<Record<string, Gone>>>> = {
 // StarRocks passes upper-case lines through the shell's `eval`, so they are commands, not settings.
 const confKey = /^[a-z][a-z0-9_]*$/;
 
-/** Characters of a value. */
 export const LONGEST_VALUE = 1024;
 const confValue = new RegExp(`^[ -~]{1,${LONGEST_VALUE}}$`);
 
@@ -155,7 +154,10 @@ interface Context {
 export const ownConfText = (conf: Lines): Record<string, string> =>
   linesText(conf.filter(({ name, value }) => !isOwnPlace(name, value)).map(withPlainFalse));
 
-/** Only the conf file gets the other word. The wish stays the same, so no node restarts for it. */
+/**
+ * Writes `false` for words such as `no`, with which the FE would not start. Only the conf file changes and not the
+ * declaration, so no node restarts.
+ */
 const withPlainFalse = (line: Line): Line =>
   onlyTrueOrFalse.has(line.name) && readKind('truth', valueText(line.value)) === 'false'
     ? { ...line, value: { kind: 'scalar', at: line.value.at, value: false, source: 'false' } }
@@ -214,7 +216,10 @@ function keyOfFolder(name: string, file: ConfFile): string | undefined {
   return /`((?:folders|be)\.\w+)`/.exec(owned.get(name) ?? '')?.[1];
 }
 
-/** StarRocks without a container is often installed in /opt/starrocks too, and then the folder holds data. */
+/**
+ * Refuses a container path under a key that the compiler owns. The hint covers StarRocks without containers too, which
+ * is often installed in /opt/starrocks, so the path may hold real data.
+ */
 function refusePlace(name: string, place: string, file: ConfFile): Reason | undefined {
   if (!owned.has(name) || !inContainer.test(place)) return undefined;
   const key = keyOfFolder(name, file);
@@ -225,7 +230,7 @@ function refusePlace(name: string, place: string, file: ConfFile): Reason | unde
   };
 }
 
-/** Allows what is meant as false, the default of each of these keys, because it locks nobody out. */
+/** Refuses a key that would lock the deploy out, unless it is switched off, which is its default. */
 function refuseLockOut(name: string, written: string, lines: Lines): Reason | undefined {
   if (written === '0' || truthWord(written) === false) return undefined;
   // The deploy and the scripts in the containers speak TLS where an FE insists on it.

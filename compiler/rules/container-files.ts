@@ -14,10 +14,10 @@ type Kind = 'fe' | 'be' | 'alertmanager';
 export const confFolder = (kind: Kind): string =>
   kind === 'alertmanager' ? '/etc/alertmanager' : `${homeOf(kind)}/conf`;
 
-/** Returns the place in the container of an entry: a path, or a name beside the conf file. */
+/** Returns an entry's path in the container. A relative name is in the folder of the conf file. */
 const targetOf = (name: string, kind: Kind): string => (name.startsWith('/') ? name : `${confFolder(kind)}/${name}`);
 
-/** A value is the path of something on the machine if it is one line that begins with `/`. No text of a file does. */
+/** Whether a value is a path on the machine rather than a file's content: a single line that begins with `/`. */
 const isPath = (value: string): boolean => /^\/[^\n]*$/.test(value);
 
 /** Returns the files and folders that a container gets beside the compiled ones. */
@@ -56,14 +56,14 @@ const LOOKED_FOR: Readonly<Record<Kind, readonly string[]>> = {
   alertmanager: ['alertmanager.yml'],
 };
 
-/** Without what people vary in the name of a file. */
+/** Normalizes a file name for comparison: case, `_`, `-`, and `.yaml` for `.yml`. */
 const stem = (name: string): string =>
   name
     .toLowerCase()
     .replace(/\.yaml$/, '.yml')
     .replaceAll(/[_-]/g, '');
 
-/** Refuses a name that no program reads, and that almost is one that counts. Beside that one, it may be meant. */
+/** Refuses a near miss of a file name that the program reads, unless the right name is there too. */
 function almostNamed(name: string, kind: Kind, entries: Lines): Reason | undefined {
   const [, below] = /^(?:(?:opt\/starrocks\/)?[fb]e\/)?conf\/(.+)$/.exec(name) ?? [];
   if (below !== undefined)

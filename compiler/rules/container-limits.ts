@@ -5,7 +5,9 @@ import type { Placed } from '../source/span.ts';
 import type { Draft, DraftHost } from './draft.ts';
 import { checkEachHost } from './each-host.ts';
 
-/** Refuses CPUs, users and limits of the right form with which a container or its node does not start. */
+/**
+ * Refuses CPU sets, users and limits that are well-formed, but with which the container or its node would not start.
+ */
 export const checkContainerLimits = (draft: Draft): Finding[] =>
   checkEachHost(draft, host => [
     ...checkSet(host.resources.memory_nodes, NUMA_NODES),
@@ -36,7 +38,7 @@ function checkSet(set: Placed<string> | undefined, { name, count }: typeof CPUS)
   return [];
 }
 
-/** The next number means "nobody" to `chown`. */
+/** The largest user or group id. `chown` reads the next number as "no id". */
 const LARGEST_ID = 2 ** 32 - 2;
 
 /** `deploy`, `deploy:staff` or `1000:staff` */
@@ -62,12 +64,12 @@ function checkOwner(owner: Placed<string> | undefined): Finding[] {
   return [{ code: 'E_RANGE', at: owner.at, message, hint: 'Write the numbers that `id -u` and `id -g` print.' }];
 }
 
-/** A BE with a lower limit ends at its start (config.h, storage_engine.cpp). */
+/** A BE exits at startup if its limit of open files is lower (config.h, storage_engine.cpp). */
 const LEAST_FILES = { key: 'min_file_descriptor_number', byDefault: 60_000 };
 
 function checkOpenFiles({ be, be_secrets, ulimits: { nofile } }: DraftHost): Finding[] {
   const { key, byDefault } = LEAST_FILES;
-  // Only the run knows that number.
+  // The value comes from an environment variable of the run, so it cannot be checked here.
   if (be_secrets.some(({ name }) => name === key)) return [];
   const limit = nofile?.value ?? definitions.ulimits.properties.nofile.default;
   return be.flatMap(({ conf }): Finding[] => {

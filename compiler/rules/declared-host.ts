@@ -3,7 +3,7 @@ import type { Placed } from '../source/span.ts';
 import { areKnown, isAddress, kindOf } from './addresses.ts';
 import type { Draft } from './draft.ts';
 
-/** Refuses an address that is not among the hosts, where a key names a machine for something beside the cluster. */
+/** Refuses an address under a key such as `monitoring.host` that is not among the hosts. */
 export function checkDeclared(
   { value, at }: Placed<string>,
   { hosts, shared_data }: Draft,

@@ -16,9 +16,12 @@ export interface Draft extends Read<typeof CLUSTER> {
   readonly default_replication_num: Placed<number>;
   /** undefined if BEs hold the data. */
   readonly shared_data: Read<typeof keys.shared_data> | undefined;
-  /** Also with `run_mode: shared_data`. Such a file does not compile, but its other hints must fit object storage. */
+  /**
+   * True with `shared_data`, and also with only `run_mode: shared_data` in `fe_conf`. Such a file does not compile, but
+   * its other hints must fit object storage.
+   */
   readonly isShared: boolean;
-  /** undefined if `npm run backup` has nowhere to write. */
+  /** undefined if cluster.yaml has no `backup`. */
   readonly backup: Read<typeof keys.backup> | undefined;
   /** undefined if the deploy runs no Prometheus. */
   readonly monitoring: Read<typeof keys.monitoring> | undefined;
@@ -104,7 +107,7 @@ export function draftOf(root: Node): Draft {
   };
 }
 
-/** Most machines are an address alone, and share what `defaults` says. */
+/** Reads the hosts. Most entries are a bare address, so `defaults` is read only once for all of those. */
 function hostsOf(entries: readonly Node[], defaults: Node | undefined, isShared: boolean): DraftHost[] {
   let plain: DraftHost | undefined;
   return entries.map(entry => {
@@ -115,14 +118,14 @@ function hostsOf(entries: readonly Node[], defaults: Node | undefined, isShared:
   });
 }
 
-/** Values that are written nowhere have the place of the address, and move with it. */
+/** Copies a host for another address. Defaulted values point to the address in the file, so their places change too. */
 function withAddress(host: DraftHost, address: Placed<string>): DraftHost {
   const { at } = address;
   const moved = <T extends { readonly at: Span }>(one: T): T => (one.at === host.at ? { ...one, at } : one);
   return { ...host, at, address, deploy_dir: moved(host.deploy_dir), be: host.be.map(moved) };
 }
 
-/** @param isShared compute nodes take the place of BEs */
+/** @param isShared true on object storage, where hosts get compute nodes instead of BEs */
 function hostOf(entry: Node, defaults: Node | undefined, isShared: boolean): DraftHost {
   const described = entry.kind === 'map' ? [entry] : [];
   const own = read(OWN, described);

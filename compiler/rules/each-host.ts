@@ -3,9 +3,9 @@ import { child, items } from '../source/node.ts';
 import type { Draft, DraftHost } from './draft.ts';
 
 /**
- * Checks the settings of each host. Thousands of hosts may be an address alone, and so have the same settings: if one of
- * them passes, all do.
- * @param check whether it finds something must not depend on the address
+ * Runs a check on each host. Entries that are a bare address all have the same settings, and there may be thousands, so
+ * once one of them passes, the others are skipped.
+ * @param check must pass or fail regardless of the address
  */
 export function checkEachHost({ root, hosts }: Draft, check: (host: DraftHost) => Finding[]): Finding[] {
   const entries = items(child(root, 'hosts'));

@@ -51,7 +51,7 @@ function reasonAgainst(name: string, owner: Owner): Reason | undefined {
 /** Tells whether `fe_env` and `be_env` refuse a variable, because the compiler or StarRocks sets it. */
 export const isReserved = (name: string): boolean => reasonAgainst(name, 'fe_env') !== undefined;
 
-/** `fe_secrets` refuses the others too, so no hint may send them there. */
+/** Drops reserved variables: `fe_secrets` refuses them too, so no hint may suggest moving them there. */
 const allowed = (variables: Lines): Lines => variables.filter(({ name }) => !isReserved(name));
 
 export const checkEnvironment = (draft: Draft): Finding[] =>

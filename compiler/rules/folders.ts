@@ -61,7 +61,10 @@ const ownData = (deployDir: string, index: BeIndex): string => `${deployDir}/dat
 /** Returns the folder in which a BE stores its data if cluster.yaml names none. */
 export const defaultStorage = (deployDir: string, index: BeIndex): string => `${ownData(deployDir, index)}/storage`;
 
-/** Whether it is the default folder or one beside it: a BE that gets a second disk must name its first one too. */
+/**
+ * Whether the folder is the BE's default storage folder or next to it. That is allowed inside `deploy_dir`, because a
+ * BE that gets a second disk must name its first folder too.
+ */
 function isAmongOwnData(folder: string, deployDir: string, index: BeIndex): boolean {
   const own = ownData(deployDir, index);
   return folder.startsWith(`${own}/`) && !within(folder, `${own}/state`);

@@ -18,7 +18,10 @@ export function hostKeyIn(written: string): string | undefined {
 
 export const bareHostKey = (written: string): string => hostKeyIn(written) ?? written;
 
-/** A key is several strings, each behind its length in four bytes (RFC 4253). The last one ends where the key ends. */
+/**
+ * Whether a key is complete. It consists of strings, each after its length in four bytes (RFC 4253), and the last one
+ * must end exactly where the key ends.
+ */
 function isWhole(base64: string): boolean {
   if (!/^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/.test(base64)) return false;
   const bytes = Uint8Array.from(atob(base64), character => character.charCodeAt(0));

@@ -8,7 +8,10 @@ import type { Placed } from '../source/span.ts';
 import { isAddress } from './addresses.ts';
 import type { Draft } from './draft.ts';
 
-/** Digits behind a colon are the port of a registry only if a `/` follows: `k:2` has the tag 2. IPv6 stands in brackets. */
+/**
+ * An image reference. Digits after a colon are a registry's port only if a `/` follows: `k:2` has the tag 2. An IPv6
+ * registry is in brackets.
+ */
 const reference =
   /^(?<name>(?:[A-Za-z0-9][A-Za-z0-9._-]*|\[[0-9A-Fa-f:]+\](?=(?::\d+)?\/))(?:(?::\d+)?(?:\/[A-Za-z0-9][A-Za-z0-9._-]*)+)?)(?::(?<tag>\w[\w.-]{0,127}))?(?:@(?<digest>sha256:[0-9a-f]{64}))?$/;
 
@@ -37,7 +40,7 @@ function checkRegistry(registry: Placed<string> | undefined): Finding[] {
   return refuse(`\`${host}\` is neither an IP address nor a host name.`, 'For example `mirror.internal:5000`.');
 }
 
-/** The machine that sends the images pulls them with its own login. */
+/** Refuses `login` together with `over_ssh`, where only the deploying machine pulls, with its own Docker login. */
 function checkLogin({ login, over_ssh }: Draft['images']): Finding[] {
   const at = login.user?.at;
   if (at === undefined || !over_ssh?.value) return [];

@@ -5,7 +5,7 @@ import { child, items, text } from '../source/node.ts';
 import { isAddress } from './addresses.ts';
 import type { Draft } from './draft.ts';
 
-/** StarRocks' manual, deployment/deploy_manually.md */
+/** The first release with IPv6 (StarRocks' manual, deployment/deploy_manually.md). */
 const SINCE = '3.3.0';
 
 /** Explains `- [fd00::1]`, which people write as in a URL, and YAML reads as a list. */

@@ -19,7 +19,7 @@ interface Key {
   /** In cluster.yaml. */
   readonly name: string;
   readonly kind: Kind;
-  /** Says where to write the key, if the options stand elsewhere so far. */
+  /** Part of the hint that says where the key goes, if the options are now under another key. */
   readonly where?: string;
 }
 
@@ -29,7 +29,7 @@ interface Line extends Key {
 
 /** Refuses JVM options with which a node of the cluster's release does not start. */
 export function checkJavaOptions({ hosts, starrocks: { version } }: Draft): Finding[] {
-  // Thousands of hosts have the line of `defaults`. By an alias, two keys may have the same one.
+  // Check the line of `defaults` only once. The name is part of the key, because two keys may share a line by an alias.
   const lines = uniqueBy(hosts.flatMap(linesOf), line => `${line.name} ${line.written.at.start}`);
   return lines.flatMap(line => {
     const options = optionsIn(line.written.value);
@@ -53,7 +53,10 @@ const linesOf = (host: DraftHost): Line[] => [
 // StarRocks' start scripts pass the line through `echo` and `eval`, which take every other character as syntax.
 const javaOption = /^-[A-Za-z0-9_.:=/,@%+-]+$/;
 
-/** The JVM of a BE starts only when a query needs it, so a cluster may run with `-xmx8g` there. */
+/**
+ * Whether the start scripts or the JVM would misread the option. `-xmx8g` passes for a BE: its JVM starts only when a
+ * query needs it, so a running cluster may have that typo.
+ */
 const isMisread = (option: string, kind: Kind): boolean =>
   !javaOption.test(option) || /^-X(m[sxn]|ss).*,/.test(option) || (kind === 'fe' && /^-x(m[sxn]|ss)\d/.test(option));
 
@@ -103,7 +106,10 @@ function usable(written: string, kind: Kind): string[] {
     .map(option => withFolders(option, kind));
 }
 
-/** StarRocks' own fe.conf has these with variables, and the compiled one has its own form of them. */
+/**
+ * Whether the option comes from StarRocks' stock fe.conf, where it uses variables. The compiler writes its own version
+ * of it.
+ */
 const isStock = (option: string): boolean =>
   /^-(Xlog:gc|Xloggc:|XX:ErrorFile=).*\$|^-Djava\.security\.policy=\$.*\/udf_security\.policy$/.test(option);
 
@@ -112,7 +118,7 @@ const withFolders = (option: string, kind: Kind): string =>
     .replaceAll(/\$(\{LOG_DIR\}|LOG_DIR\b)/g, `${homeOf(kind)}/log`)
     .replaceAll(/\$(\{STARROCKS_HOME\}|STARROCKS_HOME\b)/g, homeOf(kind));
 
-/** Messages end up in logs. */
+/** Hides the values of secret properties, because messages end up in logs. */
 const masked = (options: string): string =>
   secretProperties(options).reduce((shown, [name, value]) => shown.replace(`${name}=${value}`, `${name}=…`), options);
 
@@ -120,7 +126,8 @@ const masked = (options: string): string =>
 function refuseForFe(option: string, name: string): Omit<Finding, 'at'> | undefined {
   if (/^-(Xmx|XX:MaxHeapSize=)/.test(option))
     return {
-      // An FE starts with it in a variable, where it has no effect or silently replaces the heap of the conf file.
+      // In an environment variable it is only a warning: the FE starts, and the option is either ignored or silently
+      // overrides the heap of the conf file.
       code: isReadByJvm(name) ? 'W_JAVA_OPTION' : 'E_VALUE',
       message: `\`${option}\` is the heap of the FE.`,
       hint: 'Write it as `resources.fe_heap`.',
@@ -151,7 +158,7 @@ function checkLine(line: Line, options: readonly string[], release = ''): Findin
   const { owned, wrong: all } = faultsOf(line, options, release);
   const reasons = owned.flatMap(option => refuseForFe(option, line.name) ?? []);
   const java = javaOf(release);
-  // The JVM in a BE ignores options that it does not know (jni_helper.c of libhdfs), and starts with no other fault.
+  // The JVM in a BE ignores unknown options (jni_helper.c of libhdfs), but any other fault keeps it from starting.
   const fatal = all.filter(({ kind }) => kind === 'refused' || (kind === 'unknown' && line.kind === 'fe'));
   const doubtful = all.filter(objection => !fatal.includes(objection));
   const running = `Java ${java}, which runs StarRocks ${seriesOf(release)}`;

@@ -13,8 +13,8 @@ export interface Before {
 const SETTING = /^(?:([\w.]+) = (?!\$\{SECRET_)| +- ["']?(\w+)=)/gm;
 
 /**
- * Lets a repository compile whose generated/ has a secret already, because its cluster runs with it. Nobody can add a
- * further one.
+ * Turns the error about a secret into a warning if generated/ already has that setting, because the cluster runs with
+ * it. A new secret stays an error.
  * @param text the file to which the findings refer
  */
 export function withKnownSecrets(findings: readonly Finding[], text: string, before: Before): Finding[] {

@@ -3,7 +3,7 @@ import { type Lines, valueText } from '../schema/settings.ts';
 import type { Draft } from './draft.ts';
 import { checkEachHost } from './each-host.ts';
 
-/** The levels that each of them knows (Log4jConfig.java, logconfig.cpp); it does not start with another one. */
+/** The log levels of an FE and of a BE (Log4jConfig.java, logconfig.cpp). Neither starts with any other level. */
 const ofFe = ['DEBUG', 'INFO', 'WARN', 'ERROR', 'FATAL'];
 const ofBe = ['INFO', 'WARNING', 'ERROR', 'FATAL'];
 

@@ -24,7 +24,7 @@ const ofFe: readonly (readonly [keys: RegExp, form: Form])[] = [
   [/log_roll_(num|size_mb)$/, { pattern: /^[1-9]\d{0,6}$/, what: 'a number above 0', example: '10' }],
 ];
 
-/** A BE ends at its start with another roll mode (logconfig.cpp). */
+/** A BE exits at startup with any other roll mode (logconfig.cpp). */
 const rollMode: Form = {
   pattern: /^(TIME-DAY|TIME-HOUR|SIZE-MB-[1-9]\d{0,8})$/,
   what: '`TIME-DAY`, `TIME-HOUR` or `SIZE-MB-` with a number',

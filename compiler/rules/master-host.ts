@@ -8,7 +8,7 @@ export function checkMasterHost({ master_host, hosts }: Draft): Finding[] {
   if (master_host === undefined || !isAddress(master_host.value) || hosts.length === 0) return [];
   const { value, at } = master_host;
   const host = hosts.find(({ address }) => address?.value === value);
-  // `checkAddresses` speaks of an address of another kind.
+  // `checkHostAddresses` already reports a mix of names, IPv4 and IPv6.
   const isAlike = hosts.some(({ address }) => kindOf(address?.value ?? '') === kindOf(value));
   if (host === undefined && !(areKnown(hosts) && isAlike)) return [];
   if (host === undefined) {

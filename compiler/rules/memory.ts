@@ -68,7 +68,10 @@ function checkLeast({ fe, be, resources }: DraftHost): Finding[] {
   ];
 }
 
-/** Refuses a share of all memory for a BE that gets only that of some NUMA nodes: Linux would kill it. */
+/**
+ * Refuses a percentage as `mem_limit` for a BE that is bound to NUMA nodes. The percentage is of the whole machine, so
+ * Linux would kill the BE.
+ */
 const checkShares = (host: DraftHost): Finding[] =>
   host.be.flatMap(({ mem_limit, memory_nodes }) => {
     const nodes = memory_nodes ?? host.resources.memory_nodes;

@@ -9,7 +9,7 @@ import { checkEntries, containerFiles } from './container-files.ts';
 import { checkDeclared } from './declared-host.ts';
 import type { Draft } from './draft.ts';
 
-/** Returns what the host with this address runs to watch the cluster; null for every other host. */
+/** Returns the monitoring settings if this address is the monitoring host; otherwise null. */
 export function monitoringOn(address: string, draft: Draft): Monitoring | null {
   const { monitoring } = draft;
   if (monitoring?.host?.value !== address) return null;

@@ -39,5 +39,7 @@ export function checkOtherClusters(
 
 const named = ({ file, cluster }: OtherCluster): string => `${cluster.name} (${file})`;
 
-/** Separate networks can have the same private addresses: what differs then is the way to the machine. */
+/**
+ * Identifies a machine by its address and its SSH route, because separate networks can use the same private addresses.
+ */
 const machineOf = ({ address, ssh }: Host): string => JSON.stringify([address, ssh.host, ssh.bastion?.host ?? null]);

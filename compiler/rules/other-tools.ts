@@ -9,7 +9,7 @@ interface Tool {
   readonly hint: (file: string) => string;
 }
 
-/** Writes over the file, which is still in git or at the other tool. */
+/** The suggested command overwrites the file. That is safe, because git or the other tool still has it. */
 const fromCluster = (file: string): string =>
   `If that cluster runs, \`npm run import -- --from ADDRESS --out ${file} --force\` with the address of an FE describes it.`;
 

@@ -37,13 +37,13 @@ export const checkProxy = (draft: Draft): Finding[] => [
   ...checkMovingAddress(draft),
 ];
 
-/** Each keepalived has all others in its settings, and tells each of them that it lives. */
+/** The limit exists because each keepalived lists all others in its settings, and sends each of them heartbeats. */
 const MOST_HOSTS = 100;
 
 function checkMovingAddress({ clients, hosts }: Draft): Finding[] {
   if (clients?.address === undefined) return [];
   const { value, at } = clients.address;
-  // keepalived tells the other machines of an address in the version of IP that this address has.
+  // keepalived talks to its peers in the IP version of the address that it moves, so both must match.
   const hasIpv6 = hosts.some(({ address }) => isIpv6(address?.value ?? ''));
   const version = hasIpv6 ? 'IPv6' : 'IPv4';
   const free = `Write an ${version} address of the same network that no machine has, and that DHCP gives to none.`;
@@ -61,7 +61,7 @@ function checkMovingAddress({ clients, hosts }: Draft): Finding[] {
   const malformed = refuseAddress(clients.address);
   if (malformed.length > 0) return malformed.map(one => (one.code === 'E_ADDRESS' ? one : { ...one, hint: free }));
   if (isLoopback(value)) return refuse('which no other machine can reach', free);
-  // keepalived would take it away from that machine, and its nodes with it.
+  // keepalived would move the address away from that machine, and cut off its nodes.
   const owned = hosts.flatMap(({ address, ssh }) => [address, ssh.ssh_host, ssh.bastion.host]);
   if (owned.some(one => one?.value === value)) return refuse('which belongs to a machine', free);
   if (clients.hosts.length > MOST_HOSTS)

@@ -21,7 +21,7 @@ const renamed: ReadonlyMap<string, ReadonlyMap<string, string>> = new Map([
   ['alertmanager_files', ofAlertmanager],
 ]);
 
-/** The present names by the former ones, wherever they stand. */
+/** Maps each former name to the present one, regardless of its mapping. */
 export const renamedKeys: ReadonlyMap<string, string> = new Map([...renamed.values()].flatMap(names => [...names]));
 
 /**

@@ -18,7 +18,7 @@ export const isVariable = (name: string): boolean => variable.test(name);
 /** The lines of `fe_secrets` or `be_secrets` that belong into the conf file. */
 export const ofConf = (secrets: Lines): Lines => secrets.filter(({ name }) => !isVariable(name));
 
-/** The others: environment variables. */
+/** The lines of `fe_secrets` or `be_secrets` that are environment variables. */
 export const ofEnvironment = (secrets: Lines): Lines => secrets.filter(({ name }) => isVariable(name));
 
 /** The environment variable that we propose for a secret: `AWS_S3_SECRET_KEY` for `aws.s3.secret_key`. */
@@ -35,7 +35,7 @@ const isSure = (name: string, value: string): boolean =>
 /** The user of a URL may be a token. Azure's URLs have the name of a container in that place. */
 const urlWithUser = /(?<!(?:abfs|wasb)s?:)\/\/[^\s/]*@/;
 
-/** A variable such as GOOGLE_APPLICATION_CREDENTIALS names a file. */
+/** Also accepts likely secrets, but not a path: a variable such as GOOGLE_APPLICATION_CREDENTIALS only names a file. */
 const isLikely = (name: string, value: string): boolean =>
   isSure(name, value) || urlWithUser.test(value) || (/TOKEN|CREDENTIAL/.test(name) && !value.startsWith('/'));
 
@@ -54,7 +54,7 @@ export function secretsIn(name: string, value: string): string[] {
 /** Tells whether a setting or a variable may hold a secret. No page shows such a value, and no import writes it. */
 export const holdsSecret = (name: string, value: string): boolean => secretsIn(name, value).length > 0;
 
-/** Returns a value for a hint: messages end up in logs. */
+/** Returns the value, or `…` if it may be a secret, because hints end up in logs. */
 export const unlessSecret = (name: string, value: string): string => (holdsSecret(name, value) ? '…' : value);
 
 /** Tells whether a line of cluster.yaml holds a secret beyond doubt. A guess must not keep a file from compiling. */
@@ -62,7 +62,7 @@ export const isSurelySecret = ({ name, value }: Line): boolean => isSure(name, v
 
 /**
  * Reports a secret without repeating it.
- * @param way how to keep it out of git, if there is a key for that: then it is an error
+ * @param way the hint for keeping it out of git. With it the finding is an error, without it a warning.
  */
 export const inGit = (name: string, at: Span, way?: string): Finding => ({
   code: way === undefined ? 'W_CONF_SECRET' : 'E_CONF_SECRET',

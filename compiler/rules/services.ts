@@ -7,7 +7,7 @@ export function checkServices({ hosts, monitoring, clients, shared_data }: Draft
   return hosts.flatMap(host => [
     ...surplusInstances(host),
     ...(beside.has(host.address?.value) ? [] : idle(host)),
-    // A cluster on object storage refuses them.
+    // With `shared_data`, another rule refuses these ports.
     ...(shared_data === undefined ? portsOfNone(host) : []),
   ]);
 }

@@ -73,7 +73,10 @@ function checkLocation(shared: Described, version: Placed<string> | undefined): 
   return scheme === 's3' ? checkBucket(location, shared) : [];
 }
 
-/** An FE takes such a location. An error would leave a running cluster no way out, because its location cannot change. */
+/**
+ * Only warns of an unnamed folder. An FE accepts it, and the location of a running cluster cannot change, so an error
+ * would leave that cluster no way out.
+ */
 function checkFolders({ location }: Described): Finding[] {
   if (location === undefined || !hasUnnamedFolder(location.value)) return [];
   const hint = 'Write the plain path before the first deploy. A cluster that runs with this location must keep it.';
@@ -100,7 +103,10 @@ function checkBucket(location: Placed<string>, shared: Described): Finding[] {
   );
 }
 
-/** A later release may know more of them. Where `checkBucketLines` has found the one that is meant, its hint counts. */
+/**
+ * Refuses unknown S3 properties, but only for releases that the list covers. If `checkBucketSettings` recognises a
+ * misspelling, its hint wins.
+ */
 function unknownProperties({ properties, secrets }: Described, version: Placed<string> | undefined): Finding[] {
   if (version === undefined || isAtLeast(version.value, OF_S3_UNTIL)) return [];
   return [...properties, ...secrets]
@@ -132,7 +138,7 @@ const inConf = ({ hosts }: Draft, shared: Described): Finding[] =>
     })),
   );
 
-/** The line may only go if `shared_data` says the same. */
+/** Returns the hint for a storage line in `fe_conf`. It says "delete" only if `shared_data` has the same value. */
 function moveInto(shared: Described, line: StorageLine | undefined): string {
   const said = 'Delete the line: `location`, `properties` and `secrets` of `shared_data` say it.';
   if (line === undefined) return said;
@@ -150,10 +156,10 @@ function moveInto(shared: Described, line: StorageLine | undefined): string {
   return `\`${name}\` of \`shared_data\` has another value. Write the right one there, then delete this line.`;
 }
 
-/** Where settings of hosts are written. */
+/** Returns the nodes that can hold settings of hosts: `defaults`, and each entry of `hosts`. */
 const settingsOf = (root: Node): (Node | undefined)[] => [child(root, 'defaults'), ...items(child(root, 'hosts'))];
 
-/** Refuses settings of BEs, because no host has one. */
+/** Refuses settings under `be`, because a cluster with `shared_data` has only compute nodes. */
 function backends({ root }: Draft): Finding[] {
   return settingsOf(root)
     .map(node => child(node, 'be'))

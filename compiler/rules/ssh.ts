@@ -6,7 +6,7 @@ import { checkServer } from './addresses.ts';
 import type { Draft } from './draft.ts';
 import { hostKeyIn } from './host-key.ts';
 
-/** A key that lost its end would look as if another machine answered. */
+/** Refuses a truncated host key, which would later look as if a different machine answered. */
 const checkHostKey = (key: Placed<string> | undefined): Finding[] =>
   key === undefined || !/\b(ssh-|ecdsa-)\S+ \S/.test(key.value) || hostKeyIn(key.value) !== undefined
     ? []
@@ -19,7 +19,10 @@ const checkHostKey = (key: Placed<string> | undefined): Finding[] =>
         },
       ];
 
-/** Refuses servers that SSH would read as others, and two hosts behind the same SSH server, because a deploy would put both nodes on one machine. */
+/**
+ * Refuses mistyped SSH addresses and host keys. Also refuses two hosts with the same SSH server, because a deploy would
+ * put both nodes on one machine.
+ */
 export function checkSsh({ hosts }: Draft): Finding[] {
   const seen = new Map<string, { place: Span; named: boolean }>();
   return hosts.flatMap(({ address, ssh, at }): Finding[] => {

@@ -37,7 +37,9 @@ interface FeLines {
   readonly fe_secrets: Lines;
 }
 
-/** Returns undefined for a line that `shared_data` says by itself, such as the type of the storage. */
+/**
+ * Translates a line of fe.conf. Returns undefined if `shared_data` implies the line, as it does the type of storage.
+ */
 export function storageLine(line: Line, { fe_conf, fe_secrets }: FeLines): StorageLine | undefined {
   // StarRocks has no line for the bucket alone, but people write one.
   const [bucket, path] = ['aws_s3_bucket', 'aws_s3_path'].map(key => fe_conf.find(({ name }) => name === key));
@@ -97,7 +99,10 @@ export function withoutSharedData(host: FeLines): Finding[] {
   ];
 }
 
-/** Refuses the secrets among the lines. `fe_secrets` is no way out, because it refuses them beside `shared_data`. */
+/**
+ * Refuses plaintext secrets among the storage lines. The hint does not suggest `fe_secrets`, which refuses such keys
+ * once the file has `shared_data`.
+ */
 export const secretsOfStorage = (host: FeLines): Finding[] =>
   host.fe_conf.flatMap(line => {
     if (!isStorageKey(line.name) || !isSurelySecret(line)) return [];

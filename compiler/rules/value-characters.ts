@@ -7,21 +7,22 @@ import type { Draft } from './draft.ts';
 
 const dangerous = /[\p{Cc}$`"'\\]/u;
 
-/** Whether every key takes the characters of this text. */
+/** Whether the text has only characters that are allowed under every key. */
 export const isPlainText = (text: string): boolean => !dangerous.test(text);
 
-/** StarRocks itself fills in its folder, and its own conf files write it so. */
+/** Conf values may hold `${STARROCKS_HOME}`: StarRocks fills it in, and its own conf files use it. */
 const inConf = /[\p{Cc}`"'\\]|\$(?!\{STARROCKS_HOME\})/u;
 
 /**
- * Robot accounts of Harbor are named `robot$hub+deploy`, and NVIDIA's user is `$oauthtoken`. The name reaches Docker only
- * encoded. `$USER` and `${USER}` are meant as variables, which nobody fills in.
+ * A registry user may hold `$`: Harbor's robot accounts are named `robot$hub+deploy`, and NVIDIA's user is
+ * `$oauthtoken`. That is safe, because the name reaches Docker only encoded. `$USER` and `${USER}` are refused: they
+ * are meant as variables, and nothing expands them.
  */
 const inLogin = /[\p{Cc}`"'\\]|^\$(?![a-z])|\$[{(]/u;
 
 /**
- * Keys below which a text may hold more characters. Almost every one may stand where only the containers read the text,
- * and the compiler escapes it for Compose.
+ * Keys below which fewer characters are refused. Almost all are allowed in texts that only containers read, and the
+ * compiler escapes them for Compose.
  */
 const free: ReadonlyMap<string, RegExp> = new Map([
   ['fe_conf', inConf],

@@ -13,8 +13,8 @@ const open: ReadonlySet<Code> = new Set<Code>([
 ]);
 
 /**
- * Drops advice about the whole cluster while a line is not understood. Who followed it would lower the replicas or the
- * memory because of a typing mistake.
+ * Drops findings about the whole cluster while any line is not understood. A user who followed them would lower the
+ * replicas or the memory because of a typo.
  */
 export const withoutHaste = (findings: readonly Finding[]): readonly Finding[] =>
   findings.some(({ code }) => open.has(code)) ? findings.filter(({ code }) => !counting.has(code)) : findings;

@@ -1,8 +1,8 @@
 import { Ajv, type Options, type ValidateFunction } from 'ajv';
 
 /**
- * Compiles a schema of this project. Every start of the program does this, so it takes no time to check the schema itself,
- * which a test does, or to optimize code that runs once.
+ * Compiles one of this project's schemas. This happens at every start, so Ajv skips two slow steps: validating the
+ * schema itself, which a test does, and optimizing code that runs only once.
  */
 export function compileSchema<T>(schema: object, options: Options = {}): ValidateFunction<T> {
   const ajv = new Ajv({

@@ -90,7 +90,7 @@ const withoutEquals = (map: MapNode, findings: Finding[]): MapNode =>
     return scalar(meant, value.at);
   });
 
-/** Quotes make the place of a value longer than its text. */
+/** The span of a quoted value includes the quotes, so it is longer than the text. */
 const isUnquoted = (node: Node | undefined): node is ScalarNode =>
   node?.kind === 'scalar' && node.source.length === node.at.end - node.at.start;
 
@@ -147,7 +147,7 @@ function settingOf(value: Node, properties: Readonly<Record<string, SchemaNode>>
 
 const isEmpty = (node: Node): boolean => node.kind === 'scalar' && node.value === null;
 
-/** Returns a text as YAML would read it behind a colon. */
+/** Returns the node that YAML would make of this unquoted text. */
 function scalar(source: string, at: Span): ScalarNode {
   const number = /^\d+(\.\d+)?$/.test(source) ? Number(source) : undefined;
   const truth = /^(true|false)$/.test(source) ? source === 'true' : undefined;

@@ -113,7 +113,7 @@ const hintFor = (keys: readonly string[], hint: string) => keys.map(key => [key,
 
 const COMPUTE_NODES = ['cn', 'cns', 'compute_node', 'compute_nodes'];
 
-/** Keys that people know from elsewhere, each with what to do instead. */
+/** Keys that people know from other tools, each with what to do instead. */
 const HINTS: ReadonlyMap<string, string> = new Map([
   ...hintFor(['<<'], 'Merge keys are YAML 1.1: write settings of all hosts under `defaults`.'),
   ...hintFor(COMPUTE_NODES, 'For a compute node, write `cn: true` at its host.'),
@@ -201,7 +201,7 @@ function kindOf(node: Node): string {
 function hintForType(types: readonly string[], place: Place): string {
   const { node, schema } = place;
   const meant = rightForm(node, schema);
-  // `fe: [observer]`: without the key, the hint would look like what stands there.
+  // For `fe: [observer]`, show the key too, or the hint would look like the text that is already there.
   const key = node.kind === 'list' && schema.enum !== undefined ? `${place.path.split('.').at(-1)}: ` : '';
   if (meant !== undefined) return `Write \`${key}${meant}\`.`;
   if (node.kind === 'scalar' && types.includes('object') && isNothing(node.source)) return 'Delete it.';

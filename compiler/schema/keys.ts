@@ -31,7 +31,7 @@ export interface SchemaNode {
   readonly default?: unknown;
   readonly 'x-default'?: string;
   readonly 'x-edit'?: WrittenEdit;
-  /** How people write such a value: `compiler/forms/kinds.ts` reads it. */
+  /** The kind of value, which decides the forms that `normalizeKind` accepts. */
   readonly 'x-kind'?: string;
   readonly examples?: readonly unknown[];
   readonly pattern?: string;

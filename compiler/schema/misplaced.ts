@@ -6,7 +6,7 @@ import schema from './keys.json' with { type: 'json' };
 import { below, resolve, type SchemaKey, type SchemaNode, schemaKey, schemaKeys, schemaOfKey } from './keys.ts';
 import { roleFrom, written } from './right-form.ts';
 
-/** Names that Ansible, StarGo and people give to the login of a machine. */
+/** Names that Ansible, StarGo and people use for the settings under `ssh`. */
 export const LOGIN_NAMES: Readonly<Record<'user' | 'port' | 'sudo', readonly string[]>> = {
   user: ['user', 'ssh_user', 'username', 'remote_user', 'ansible_user', 'ansible_ssh_user'],
   port: ['ssh_port', 'ansible_port', 'ansible_ssh_port'],
@@ -18,7 +18,7 @@ function ofLogin(owner: string): Readonly<Record<string, string>> {
   return Object.fromEntries(pairs);
 }
 
-/** `resources` has the memory of all services together. That of a BE stands beside it, in `be`. */
+/** Marks a target next to the current mapping: the memory of a BE belongs under `be`, not under `resources`. */
 const BESIDE = '../';
 const ofMemory: Readonly<Record<string, string>> = {
   ...Object.fromEntries(['fe_memory', 'fe_mem', 'fe_mem_limit', 'fe_xmx'].map(name => [name, 'fe_heap'])),
@@ -177,7 +177,7 @@ class Placing {
     if (other !== undefined) return below(path, other);
     const fitting = this.keys.filter(key => fits(value, key.types) && !key.path.slice(path.length).includes('[]'));
     const here = fitting.filter(({ owner }) => owner === path);
-    // `be_heap` is not `fe_heap`, and `be_memory` not the `memory` of all services.
+    // Keep the service prefix: `be_heap` is no typo of `fe_heap`, nor `be_memory` of `memory`.
     const [service = ''] = /^(fe|be|cn)_/.exec(plain) ?? [];
     const near = nearest(
       plain,
@@ -192,7 +192,7 @@ class Placing {
     return candidates.toSorted((a, b) => this.needed(a) - this.needed(b) || depth(a) - depth(b))[0]?.path;
   }
 
-  /** Counts the keys without which a mapping that holds only this one is no whole mapping. */
+  /** Counts the other required keys of the mapping that holds this key. */
   private readonly needed = (key: SchemaKey): number =>
     this.keys.filter(({ owner, name, required }) => required && owner === key.owner && name !== key.name).length;
 }

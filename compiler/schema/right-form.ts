@@ -22,7 +22,7 @@ export function written(node: Node, key = '', most = 3): string {
 }
 
 /**
- * Guesses the value that the user meant, where that is not clear enough to take it.
+ * Guesses the intended value for a hint, in cases that are too ambiguous to accept silently.
  * @param node a value that the schema refuses
  * @param reference the schema of that value
  * @returns the text to write, or undefined
@@ -42,7 +42,10 @@ export function rightForm(node: Node, reference: SchemaNode): string | undefined
   return others.length === 0 && schema.enum?.includes(only) ? only : joined(texts, schema);
 }
 
-/** Returns the text for numbers with blanks between them. Two CPUs may also be the ends of a range. */
+/**
+ * Joins blank-separated numbers with `:` for an owner, or `,` for CPUs. Two CPUs that are not neighbours get no
+ * suggestion, because they may be the ends of a range.
+ */
 function withSigns(numbers: readonly string[], { 'x-kind': kind }: SchemaNode): string | undefined {
   if (kind === 'owner') return numbers.length === 2 ? JSON.stringify(numbers.join(':')) : undefined;
   const isClear = numbers.length > 2 || Number(numbers[1]) - Number(numbers[0]) === 1;

@@ -2,7 +2,10 @@ import { child, integer, items, type MapNode, type Node, text, truth } from '../
 import { FILE_START, type Placed, type Span } from '../source/span.ts';
 import { type Definitions, resolve, type SchemaNode, typesOf } from './keys.ts';
 
-/** Follows a `$ref`. It names the definition of its own key, because TypeScript does not see the text of a JSON file. */
+/**
+ * Follows a `$ref` in a type. TypeScript does not see the strings of a JSON file, so a `$ref` must point to the
+ * definition that has the name of its key.
+ */
 export type Resolved<N, Key> = N extends { readonly $ref: string } ? Definitions[Key & keyof Definitions] : N;
 
 export type Example<N> = N extends { readonly examples: readonly (infer E)[] } ? E : never;
@@ -25,7 +28,7 @@ export type Read<N> = N extends { readonly additionalProperties: object }
       ? readonly Read<I>[]
       : Placed<Example<N>> | undefined;
 
-/** The same values alone. Where none is written, they have the default of the schema, or null if it has none. */
+/** Values of cluster.yaml without their places. A missing value has the schema's default, or null if there is none. */
 export type Settled<N> = N extends { readonly additionalProperties: object }
   ? Readonly<Record<string, string>>
   : N extends { readonly properties: infer P }
@@ -42,19 +45,19 @@ export const first = (nodes: Nodes): Node | undefined => nodes.find(node => node
 
 /**
  * Reads the values that a schema describes.
- * @param nodes where they may stand: a value in the first one counts, such as that of a host before that of `defaults`
+ * @param nodes the mappings to read, by priority: for example a host, then `defaults`
  */
 export function read<N extends SchemaNode>(schema: N, nodes: Nodes): Read<N> {
   return readNode(schema, nodes) as Read<N>;
 }
 
-/** Stands for a value that is written nowhere. */
+/** The cache key for a value that the file does not have. */
 const NOWHERE = {};
-/** By the only place where they are written: thousands of machines have what `defaults` says. */
+/** Caches by node, because thousands of machines can inherit the same node from `defaults`. */
 const readBefore = new WeakMap<object, Map<SchemaNode, unknown>>();
 const settledBefore = new WeakMap<object, Map<SchemaNode, unknown>>();
 
-/** Returns what was found for this object before, or finds it. */
+/** Returns the cached result for this object and schema, and calls `find` if there is none. */
 function once<T>(before: WeakMap<object, Map<SchemaNode, T>>, of: object, schema: SchemaNode, find: () => T): T {
   let found = before.get(of);
   if (found === undefined) {
@@ -74,7 +77,8 @@ function readNode(reference: SchemaNode, nodes: Nodes): unknown {
 function readWritten(reference: SchemaNode, nodes: Nodes): unknown {
   const { properties, required, items: item, ...schema } = resolve(reference);
   if (properties !== undefined) {
-    // A mapping that needs a key is one thing: another bastion does not have the user of the one in `defaults`.
+    // A mapping with a required key is not merged: a host's own bastion must not inherit the user of the one in
+    // `defaults`.
     const own = required === undefined ? nodes : [first(nodes)];
     return mapped(properties, (inner, key) =>
       readNode(
@@ -100,13 +104,13 @@ function readWritten(reference: SchemaNode, nodes: Nodes): unknown {
 /** The pattern of every key that is a folder on the machine. */
 const FOLDER = '^/[A-Za-z0-9_.@+/-]*$';
 
-/** `/data/` is the folder `/data`. */
+/** Reads a folder without doubled or trailing slashes. */
 function folder(node: Node | undefined): Placed<string> | undefined {
   const written = text(node);
   return written && { ...written, value: written.value.replace(/\/{2,}/g, '/').replace(/(.)\/$/, '$1') };
 }
 
-/** Returns the mapping that has the keys of all these, with the value of the first one that has the key. */
+/** Merges mappings. For each key, the first mapping that has it wins. */
 export const merged = (nodes: Nodes): MapNode => ({
   kind: 'map',
   at: FILE_START,
@@ -123,7 +127,7 @@ export const valueText = (value: Node): string =>
 export const linesText = (lines: Lines): Record<string, string> =>
   Object.fromEntries(lines.map(({ name, value }) => [name, valueText(value)]));
 
-/** Fills in the defaults. */
+/** Drops the places of the values, and fills in the schema's defaults. */
 export function settle<N extends SchemaNode>(schema: N, values: Read<N>): Settled<N> {
   return settleOwn(schema, values) as Settled<N>;
 }

@@ -4,7 +4,7 @@ import type { Example, Resolved } from './settings.ts';
 type Scalar = string | number | boolean;
 type Default<N> = N extends { readonly default: infer D } ? D : never;
 
-/** A value as it stands in cluster.yaml. */
+/** The type of a value as people write it in cluster.yaml, with every key optional. */
 type Written<N> = N extends { readonly additionalProperties: { readonly type: infer T } }
   ? Record<string, T extends string ? string : Scalar>
   : N extends { readonly properties: infer P }

@@ -5,25 +5,26 @@ import { type ForeignCharacter, fileTexts, foreignCharacters, variableTexts } fr
 import { pastedConf } from './pasted-conf.ts';
 import type { Span } from './span.ts';
 
-/** cluster.yaml with the characters that its writer meant. */
+/** cluster.yaml after look-alike characters have been replaced. */
 export interface Meant {
   readonly text: string;
-  /** Each character that was read as another one, at its place in the file as it was written. */
+  /** The replacements, with offsets into the original file. */
   readonly characters: readonly Edit[];
-  /** Returns where a part of `text` stands in the file as it was written. */
+  /** Maps a span of `text` back to the original file. */
   readonly placed: (at: Span) => Span;
 }
 
 /**
- * Reads characters that only look like those of YAML as what they look like: blanks and quotes from a web page, colons of
- * an input method, dashes of a word processor, `=` in a pasted conf file, and commas within a value between braces.
- * A character without a clear meaning stays, also in comments, in texts of files and in variables of containers.
+ * Repairs text that only looks like YAML: blanks and quotes from a web page, colons from an input method, dashes from a
+ * word processor, `=` in a pasted conf file, and commas inside a value between braces.
+ * Characters without a clear meaning are left alone. So are comments, embedded files and the values of container
+ * variables.
  */
 export function asMeant(written: string): Meant {
-  // Editors write these between two files that they join, and hide them everywhere.
+  // Byte order marks end up in the middle when files are joined, and editors do not show them.
   const marks = [...written.matchAll(/\ufeff/g)].map(({ index }) => ({ from: index, to: index + 1, text: '' }));
   let meant = withCharacters(written, marks);
-  // Where comments and texts of files begin shows only after what stands before them has been read.
+  // Three passes, because comments and embedded files can be recognised only after the text before them is repaired.
   for (const read of [readBlank, readSign, readLetter]) {
     const found = foreignCharacters(meant.text).flatMap((one): Edit[] => {
       const text = read(one, meant.text);
@@ -41,8 +42,8 @@ export function asMeant(written: string): Meant {
 }
 
 /**
- * Leaves the texts of files as they are, but for their indentation, and replaces no character in a variable. Where they begin
- * shows only in the text that was meant.
+ * Drops the edits that would change an embedded file (except its indentation) or replace a character in a container
+ * variable. This runs last, because only the normalized text shows where these values begin.
  */
 function withTextsOfUsers(written: string, { text, characters, placed }: Meant): Meant {
   const files = fileTexts(text).map(placed);
@@ -87,17 +88,20 @@ const readBlank: Read = ({ character, at }, text) => {
   return character === '\u3000' && lineBefore(text, at).trim() === '' ? '  ' : ' ';
 };
 
-/** No key and no indentation is longer, and all machines may stand on one line. */
+/** No key or indentation is longer. The limit matters because one line may list all machines. */
 const longest = 130;
 
-/** Returns what stands before a place in its line; of a long line, the end with a sign that more stands before it. */
+/** Returns the text from the start of the line to the span. A long text is cut at the front and begins with `…`. */
 function lineBefore(text: string, { start }: Span): string {
   const before = text.slice(Math.max(start - longest, 0), start);
   const lineEnd = before.lastIndexOf('\n');
   return lineEnd < 0 && start > longest ? `…${before}` : before.slice(lineEnd + 1);
 }
 
-/** Reads the colon behind a key, and the sign before a comment. An input method types no blank beside them. */
+/**
+ * Reads a full-width colon after a key, and a full-width `#` before a comment. Input methods type no blank after the
+ * colon, so one is added.
+ */
 const readSign: Read = ({ character, at }, text) => {
   const before = lineBefore(text, at);
   if (character === '＃') return /(^|\s)$/.test(before) ? '#' : undefined;

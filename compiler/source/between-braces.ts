@@ -1,11 +1,11 @@
 import type { Edit } from './edit.ts';
 import { tokensOf } from './tokens.ts';
 
-/** Values with a sign that ends them between braces: `0,1`, `0-7,16-23`, `${S3_KEY}` and `${{ secrets.S3_KEY }}`. */
+/** Values that YAML would cut short between braces: `0,1`, `0-7,16-23`, `${S3_KEY}` and `${{ secrets.S3_KEY }}`. */
 const CUT =
   /(?<=: +)(?:\d+(?:-\d+)?(?:, *\d+(?:-\d+)?)+|\$\{\{ *[\w.]+ *\}\}|\$\{\w+\}[\w./-]*)(?= *(?:[,}]|\r?\n| #))/g;
 
-/** Puts each such value in quotes, so that it means between braces what it means on a line of its own. */
+/** Returns edits that quote such values, so that they mean the same between braces as on a line of their own. */
 export function quotesBetweenBraces(text: string): Edit[] {
   const values = new Map([...text.matchAll(CUT)].map(({ 0: value, index }) => [index, value]));
   // Most files have none at all.

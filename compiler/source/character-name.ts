@@ -48,10 +48,9 @@ const lookAlikes: readonly (readonly [what: string, characters: string, meant: s
   ['a Greek letter', 'αινορυΑΒΕΖΗΙΚΜΝΟΡΤΥΧ', 'aivopuABEZHIKMNOPTYX'],
 ];
 
-/** Characters that nobody sees, at whatever place. */
 export const withoutWidth = /[\u00ad\u200b-\u200f\u2060\ufeff]/g;
 
-/** Returns a text that is ASCII by its format, such as a key, without what web pages and word processors make of it. */
+/** Replaces typographic dashes, quotes, blanks and full-width forms in a text that must be ASCII, such as a key. */
 export const asAscii = (text: string): string =>
   text
     .replaceAll(withoutWidth, '')

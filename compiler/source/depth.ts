@@ -11,13 +11,13 @@ export function excessiveDepth(text: string): Finding[] {
   let lineStart = true;
   let flow = 0;
   let block = 0;
-  /** Of this line, while nothing else stands in it. */
+  /** The indentation of the current line; 0 after its first token. */
   let indent = 0;
   for (const { token, offset } of tokensOf(text)) {
     if (token === '[' || token === '{') flow += 1;
     else if (token === ']' || token === '}') flow = Math.max(flow - 1, 0);
     else if (token === '-' || token === '?') block += 1;
-    // A terminal pads its lines, and a comment may stand far to the right.
+    // Wide indentation is harmless before a comment or a line end: terminals pad their lines.
     const isBlank = /^( +|#.*|\r?\n)$/.test(token);
     if (flow + block > deepest || (indent > widestIndent && !isBlank)) return [tooDeep(offset - indent)];
     indent = lineStart && /^ +$/.test(token) ? token.length : 0;

@@ -1,6 +1,8 @@
 import type { Span } from './span.ts';
 
-/** Characters of a text that others replace; an insertion where `from` is `to`. */
+/**
+ * Replaces the characters from `from` to `to` (exclusive) with `text`. It is an insertion if both offsets are equal.
+ */
 export interface Edit {
   readonly from: number;
   readonly to: number;
@@ -18,13 +20,13 @@ export function edited(text: string, edits: readonly Edit[]): string {
   return [...parts, text.slice(at)].join('');
 }
 
-/** Returns the edit at another place. */
+/** Returns the edit with `moved` applied to its offsets. */
 export function editAt({ from, to, text }: Edit, moved: (at: Span) => Span): Edit {
   const { start, end } = moved({ start: from, end: to });
   return { from: start, to: end, text };
 }
 
-/** Returns the larger edits, and the others that do not begin within one of them. */
+/** Merges two lists of edits in the order of the text, and drops each of `edits` that begins inside one of `larger`. */
 export const overlaid = (edits: readonly Edit[], larger: readonly Edit[]): Edit[] =>
   [...larger, ...edits.filter(one => !larger.some(({ from, to }) => from <= one.from && one.from < to))].toSorted(
     (a, b) => a.from - b.from,

@@ -11,7 +11,7 @@ const forbidden = /(?![\t\n\r])\p{Cc}|\r(?!\n)|[\u2028\u2029\u202a-\u202e\u2066-
 /** No key and no value of cluster.yaml needs these characters. */
 const foreign = /[^\t-\r -~]/gu;
 
-/** Keys whose entries are texts for other programs. */
+/** Keys whose entries embed files for other programs. */
 export const FILE_KEYS: readonly string[] = ['fe_files', 'be_files', 'alertmanager_files'];
 
 /**
@@ -35,22 +35,25 @@ export function checkCharacters(text: string): Finding[] {
   });
 }
 
-/** A character that cluster.yaml does not need at this place. */
+/** A character outside printable ASCII, and its place. */
 export interface ForeignCharacter {
   readonly character: string;
   readonly at: Span;
-  /** It stands between `"` or `'`. */
+  /** True inside `"` or `'` quotes. */
   readonly isQuoted?: boolean;
 }
 
-/** Returns the characters outside of comments and of texts of files that are not ASCII, in the order of the file. */
+/** Returns the non-ASCII characters outside comments and embedded files, in the order of the file. */
 export function foreignCharacters(text: string): ForeignCharacter[] {
   // Most files have none at all.
   const outside = text.search(foreign) < 0 ? [] : outsideOfComments(text);
   return outside.length === 0 ? [] : outsideOfFiles(text, outside);
 }
 
-/** Behind a mistake in the syntax, nobody knows which lines are texts of files: the parser reports that mistake first. */
+/**
+ * Drops the characters below the first syntax error, where embedded files cannot be recognised. The parser reports that
+ * error first.
+ */
 function untilError(text: string, found: readonly ForeignCharacter[]): readonly ForeignCharacter[] {
   const [error] = found.length === 0 ? [] : parseDocument(text, { uniqueKeys: false, prettyErrors: false }).errors;
   const lineEnd = error === undefined ? -1 : text.indexOf('\n', error.pos[0]);
@@ -74,10 +77,10 @@ function outsideOfFiles(text: string, found: readonly ForeignCharacter[]): Forei
   });
 }
 
-/** Returns the places of all texts of files, in the order of the file. */
+/** Returns the spans of all embedded files, in the order of the file. */
 export const fileTexts = (text: string): Span[] => valuesBelow(FILE_KEYS, text);
 
-/** Returns the places of the values of all variables of containers, without their quotes. */
+/** Returns the spans of all values under `fe_env` and `be_env`, without their quotes. */
 export const variableTexts = (text: string): Span[] =>
   valuesBelow(['fe_env', 'be_env'], text).map(({ start, end }) =>
     /["']/.test(text.charAt(start)) ? { start: start + 1, end: end - 1 } : { start, end },
@@ -101,7 +104,7 @@ function valuesBelow(keys: readonly string[], text: string): Span[] {
 function outsideOfComments(text: string): ForeignCharacter[] {
   const found: ForeignCharacter[] = [];
   for (const { token, offset, inScalar } of tokensOf(text)) {
-    // A quote without its like at the end is closed by one of these characters.
+    // If the closing quote is missing, it is probably one of the look-alikes, so the token does not count as quoted.
     const isQuoted = /^(["']).*\1$/s.test(token);
     if (inScalar || !/^[#&*]/.test(token))
       found.push(...matches(token, foreign, offset).map(one => (isQuoted ? { ...one, isQuoted } : one)));
@@ -120,7 +123,7 @@ const refuse = ({ name, meant }: CharacterName, at: Span): Finding => ({
   hint: meant === '' ? 'Delete it, or type the line again.' : `Type ${typed(meant)} in its place, or the line again.`,
 });
 
-/** Nobody knows whether the program that reads a variable needs this character, or the one that it looks like. */
+/** The program that reads the variable may need this very character or its look-alike, so the user must choose. */
 const inVariable = (character: string, name: CharacterName, at: Span): Finding => ({
   ...refuse(name, at),
   hint: `Type ${typed(name.meant)} in its place. To keep it, write \`${escaped(character)}\` between double quotes.`,

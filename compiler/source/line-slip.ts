@@ -44,8 +44,8 @@ const findingAt = (line: Line, [message, hint]: NonNullable<Slip>): Finding => (
 const longestTried = 100_000;
 
 /**
- * Finds out whether the line above is the one that begins in the wrong column: then the lines that follow are right, and
- * must not all be moved.
+ * Checks whether the sibling above is the misindented line. Then the lines after it are right, and the hint must not
+ * tell the user to move them all.
  */
 function wrongSibling(line: Line, beside: { sibling: Line; column: number }, text: string): Slip {
   const { sibling, column: nearest } = beside;
@@ -66,7 +66,7 @@ function wrongSibling(line: Line, beside: { sibling: Line; column: number }, tex
   ];
 }
 
-/** Returns how much of a text is YAML. */
+/** Returns the offset of the first syntax error, or infinity if there is none. */
 const firstError = (text: string): number =>
   parseDocument(text, { prettyErrors: false, uniqueKeys: false }).errors[0]?.pos[0] ?? Number.POSITIVE_INFINITY;
 

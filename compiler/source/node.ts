@@ -41,13 +41,13 @@ export function items(node: Node | undefined): readonly Node[] {
   return node?.kind === 'list' ? node.items : [];
 }
 
-/** Returns the list with other entries, or the same node if none changes. */
+/** Applies `change` to each item. Returns the same node if no item changes. */
 export function withItems(list: ListNode, change: (item: Node) => Node): ListNode {
   const items = list.items.map(change);
   return items.every((item, index) => item === list.items[index]) ? list : { ...list, items };
 }
 
-/** Returns the mapping with other values, or the same node if none changes. */
+/** Applies `change` to each value. Returns the same node if no value changes. */
 export function withValues(map: MapNode, change: (value: Node, name: string) => Node): MapNode {
   const changed = [...map.entries].flatMap(([name, entry]): [string, Entry][] => {
     const value = change(entry.value, name);

@@ -1,15 +1,15 @@
 import { parseDocument } from 'yaml';
 import type { Edit } from './edit.ts';
 
-/** A key that holds lines of a conf file or an env file, and nothing behind it but perhaps the sign of a block of text. */
+/** A key that takes the lines of a conf or env file, with no value on its line except an optional `|` or `>`. */
 const HEAD = /^( *(?:- +)*)(?:(?:fe|be)_(?:conf|env)|properties):(?: +&\S+)?( +[|>][+-]?)?(?= +#|\s*$)/;
 
-/** SQL has the key of a property in quotes. */
+/** Matches `key = value`. The key may be quoted, as properties are in SQL. */
 const LINE = /^( *(?:export +)?(?:[A-Za-z_][\w.]*|"[\w.]+"))([ \t]*=[ \t]*)(.*?)(?:[ \t]+#.*|\s*)$/;
 
 /**
- * Finds what turns a conf file that was pasted below `fe_conf:` into YAML: a colon for each `=`, and quotes where a value
- * needs them. Comments and the order stay, and each line keeps its place for the messages about it.
+ * Returns the edits that turn a conf file pasted below `fe_conf:` into YAML: a colon for each `=`, and quotes where a
+ * value needs them. Comments, order and line numbers stay, so messages point to the right line.
  */
 export function pastedConf(text: string): Edit[] {
   const edits: Edit[] = [];
@@ -50,12 +50,12 @@ function asYaml(line: string, start: number): Edit[] {
     ...(/^".*",$/.test(value) ? [{ from: from + value.length - 1, to: from + value.length, text: '' }] : []),
   ];
   if (value === '' || /^["'#]/.test(value) || isPlain(value)) return signs;
-  // Only insertions, because the compiler tells what it replaces, and the value may be a secret.
+  // Only insert quotes: the compiler prints the text that it replaces, and the value may be a secret.
   const quotes = [0, ...[...value.matchAll(/'/g)].map(({ index }) => index), value.length];
   return [...signs, ...quotes.map(at => ({ from: from + at, to: from + at, text: "'" }))];
 }
 
-/** Tells whether YAML reads a value as its text, or as a number or truth, whose text the compiler keeps. */
+/** Whether YAML reads the unquoted value as a string, number or boolean. The compiler keeps the text of all three. */
 function isPlain(value: string): boolean {
   if (/^(~|null)$/i.test(value) || /^[[{&*!|>]/.test(value)) return false;
   return parseDocument(`key: ${value}`).errors.length === 0;

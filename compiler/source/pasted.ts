@@ -35,7 +35,7 @@ const traces: readonly Trace[] = [
     hint: 'Delete it',
   },
   {
-    // As a chat, a web page, `head` or `bat` shows it above the text.
+    // The title that a chat, a web page, `head` or `bat` shows above a file.
     line: /^((==> |File: )?[\w./~-]+\.ya?ml( <==)?:?|ya?ml|Copy( code)?)$/,
     message: 'This line is a title above the file, not a part of it.',
     hint: 'Delete it',
@@ -60,7 +60,10 @@ function numberedLines(lines: readonly string[]): Finding[] {
   ];
 }
 
-/** Returns a finding for each kind of such lines. It points to the first line and gives the numbers of the others. */
+/**
+ * Reports lines that were pasted along with the file: one finding for each kind, which points to the first such line
+ * and lists the others.
+ */
 export function checkPasted(text: string): Finding[] {
   const lines = text.split(/\r?\n/);
   const numbered = numberedLines(lines);

@@ -10,7 +10,7 @@ export interface Placed<T> {
   readonly at: Span;
 }
 
-/** The place of what stands nowhere in the file, or concerns all of it. */
+/** The span for a finding about the whole file, or about something that the file lacks. */
 export const FILE_START: Span = { start: 0, end: 0 };
 
 /** Returns the number of the line that holds an offset, from 1. */

@@ -6,7 +6,7 @@ const markers: readonly string[] = [CST.BOM, CST.DOCUMENT, CST.FLOW_END, CST.SCA
 interface Token {
   readonly token: string;
   readonly offset: number;
-  /** It is the text of a value, whatever it begins with. */
+  /** True if the token is the text of a scalar, even if it begins like a comment or an anchor. */
   readonly inScalar: boolean;
 }
 

@@ -21,7 +21,7 @@ export interface Difference {
     | 'edited'
     /** The file is as the last compile left it, but cluster.yaml now says something else. */
     | 'outdated'
-    /** The text is right, but the run bit is wrong. */
+    /** The text is right, but the executable bit is wrong. */
     | 'mode'
     /** An earlier compile wrote the file, and nothing needs it any more. */
     | 'dropped'
@@ -33,7 +33,7 @@ export interface Difference {
 
 /**
  * Compares generated/ with the compiled files.
- * @param written the files of the last compile, from {@link writtenFiles}
+ * @param written the files of the last compile, from `filesOfLastCompile`
  * @returns the differences, sorted by path
  */
 export function differences(

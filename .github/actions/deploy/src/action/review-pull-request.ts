@@ -80,8 +80,8 @@ export async function reviewPullRequest(input: ReviewInput, env: Env): Promise<R
 }
 
 /**
- * Returns a text for each cluster that a pull request takes out of the repository, because no plan speaks of it.
- * @param all the clusters that are there
+ * Returns a text for each cluster that a pull request takes out of the repository, because no plan covers it.
+ * @param all the clusters in this checkout
  */
 export async function reviewRemoved(
   all: readonly Pick<ClusterPlace, 'declares' | 'file'>[],
@@ -93,7 +93,7 @@ export async function reviewRemoved(
   const before = await clustersOfCommit(process.cwd(), await baseOf({ base }, event));
   return (
     before
-      // A file that is there may have a new name, or none while it has errors.
+      // A cluster file that still exists may declare a new name, or none while it has errors.
       .filter(({ name, file }) => all.every(one => one.declares !== name && one.file !== file))
       .map(({ name, file }) => ({
         marker: commentMarker(name),

@@ -36,7 +36,7 @@ export async function runReview(): Promise<void> {
 const digestOf = (all: readonly string[]): string => (all.length === 1 ? (all[0] ?? '') : sha256(all.join(' ')));
 
 /**
- * @param count of the clusters: among several, one that does not change gets no comment
+ * @param count how many clusters there are; among several, one that does not change gets no comment
  * @returns nothing if no plan could be made, which the summary and the comment then say
  */
 async function reviewCluster({ file, generated }: Files, count: number, token: string | null): Promise<Reviewed[]> {

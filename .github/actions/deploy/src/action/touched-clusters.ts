@@ -30,7 +30,7 @@ export function touches(path: string, { folder }: Pick<ClusterPlace, 'folder'>):
   return path.startsWith('generated/') || (isClusterFile(path) && !path.startsWith('clusters/'));
 }
 
-/** Whether the compiled cluster has a place for backups. One that cannot be read counts, so that its job says why. */
+/** Whether the compiled cluster declares backups. True if it is unreadable, so that its job runs and says why. */
 export function hasBackup({ generated }: Pick<ClusterPlace, 'generated'>): boolean {
   const file = join(generated, 'cluster.json');
   if (!existsSync(file)) return false;

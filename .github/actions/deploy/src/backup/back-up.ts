@@ -21,22 +21,26 @@ import { saveDefinitions } from './save-definitions.ts';
 import { snapshotCluster } from './snapshot-cluster.ts';
 
 /**
- * Copies the databases into the bucket of cluster.yaml, with what StarRocks leaves out and the metadata of the FEs. The
- * manifest comes last, so an interrupted run leaves no backup; the next one completes it.
+ * Copies the databases into the bucket that cluster.yaml names, along with the FE metadata and the definitions that
+ * StarRocks' snapshots omit. The manifest is written last, so an interrupted run leaves no backup; the next run
+ * completes it.
  * @throws DeployError for a problem that a person must fix first
  */
 export const backUp = async (...asked: Parameters<typeof prepare>): Promise<RunReport> =>
   runBackup(await prepareForAll('A backup', ...asked));
 
-/** One run from observation to report. */
+/** Runs a backup with prepared options, and returns its report. */
 export function runBackup(options: RunOptions, means?: Means): Promise<RunReport> {
   const run = new BucketRun(options, means);
   return run.report(carryOut(run), INTERRUPTED);
 }
 
-/** A backup that an earlier run has begun stands for a new one if it is not older. */
+/** A resumed backup counts as today's backup only if it was begun at most this long ago. */
 const FRESH_MS = 12 * 3_600_000;
-/** A run that has completed one backup stays so long for a second. GitHub ends the job of the workflow after 350 minutes. */
+/**
+ * A run that has completed a resumed backup waits for a second one until it has run this long. GitHub ends the
+ * workflow's job after 350 minutes.
+ */
 const STAY_MS = 5 * 3_600_000;
 
 async function carryOut(run: BucketRun): Promise<void> {
@@ -67,7 +71,10 @@ async function goOn(run: BucketRun, now: Task, repository: string, earlier: Unfi
   else run.undone.push(...(await untoldIn(run, earlier)));
 }
 
-/** @returns whether the backup is to prove itself */
+/**
+ * Announces the steps of the backup.
+ * @returns whether the backup must be proved by a trial restore
+ */
 async function plan(run: BucketRun, { databases, chosen }: Task): Promise<boolean> {
   const before = goodBackups(await run.backups()).filter(one => covers(one.chosen, chosen));
   const mustProve = databases.length > 0 && needsProof(run.options, before, run.started);
@@ -82,7 +89,6 @@ async function plan(run: BucketRun, { databases, chosen }: Task): Promise<boolea
 const countOf = (databases: number, { chosen }: Task): string =>
   plural(databases, chosen === undefined ? 'database' : 'chosen database');
 
-/** A backup on its way. */
 interface Work {
   readonly task: Task;
   readonly repository: string;
@@ -91,7 +97,7 @@ interface Work {
   readonly saveMetadata: Awaited<ReturnType<typeof beginMetadata>>;
 }
 
-/** @param earlier it keeps its name and its definitions, which are of the moment of its snapshots */
+/** @param earlier an interrupted backup to resume. It keeps its name and its definitions, which match its snapshots */
 async function begin(run: BucketRun, task: Task, repository: string, earlier: Unfinished | null): Promise<Work> {
   const { connected, options, pace } = run;
   const { bucket, sql } = connected;
@@ -116,7 +122,7 @@ async function complete(run: BucketRun, work: Work, mustProve: boolean): Promise
   const { task, note } = work;
   const { copies, missing } = await copyAll(run, work);
   await note.checkOwner();
-  // Where nothing could be copied, a manifest would look like a backup.
+  // If no database could be copied, write no manifest: it would look like a backup.
   const backup = copies.size === 0 && missing.length > 0 ? null : await conclude(run, work, copies, missing);
   await forget(run.connected.bucket, note);
   if (backup !== null) {
@@ -160,7 +166,7 @@ async function conclude(run: BucketRun, work: Work, copies: Copies, missing: rea
   return concludeBackup(run, { name: note.name, repository, missing, ...saved, ...(chosen && { chosen }) }, copies);
 }
 
-/** Whether somebody who asks for a backup now needs a newer one than this. */
+/** Whether the resumed backup is too old, or lacks tables that exist now, so that a new one is needed too. */
 async function isOutdated(run: BucketRun, earlier: Unfinished, { databases }: Task, copies: Copies): Promise<boolean> {
   if (run.started.getTime() - begunIn(earlier).getTime() > FRESH_MS) return true;
   for (const database of databases) {
@@ -173,7 +179,10 @@ async function isOutdated(run: BucketRun, earlier: Unfinished, { databases }: Ta
   return false;
 }
 
-/** So a cluster whose copy outlasts a run gets a backup from each run: it completes one, and begins the next. */
+/**
+ * Begins a new backup after completing a resumed one. This way, a cluster whose copy takes longer than a run still gets
+ * one backup from each run.
+ */
 async function backUpAgain(run: BucketRun, repository: string): Promise<void> {
   // Hours may have passed, and `observe` ends the connection of this session.
   run.connected.sql.close();
@@ -188,7 +197,7 @@ async function backUpAgain(run: BucketRun, repository: string): Promise<void> {
 const METADATA = { title: 'back up the metadata of the FEs', reason: 'BEs cannot read their data without it' };
 const PROOF = { title: 'prove the backup', reason: 'the last proof will be too old' };
 
-/** Whether the next backup would come too late for a proof. */
+/** Whether this backup must be proved, because the last proof will be too old by the time of the next backup. */
 function needsProof({ desired }: RunOptions, before: readonly Backup[], now: Date): boolean {
   const { backup } = desired.cluster;
   const last = before.find(({ proven }) => proven);
@@ -196,7 +205,7 @@ function needsProof({ desired }: RunOptions, before: readonly Backup[], now: Dat
   return now.getTime() - begunIn(last).getTime() > 1000 * (periodSeconds(backup.prove) - periodSeconds(backup.every));
 }
 
-/** A backup is no worse because nobody could prove it today; the next one tries again. */
+/** A proof that cannot be run does not fail the backup; the next backup tries again. */
 async function proveNew(run: BucketRun, manifest: Backup): Promise<string> {
   try {
     return await prove(run, manifest, manifest.repository);

@@ -5,12 +5,12 @@ import type { RunOptions } from '../run/run-state.ts';
 import type { BackupBucket } from '../starrocks/backup/backup-bucket.ts';
 import { type VolumeSettings, volumeSettings } from '../starrocks/storage-volume.ts';
 
-/** About two minutes: less than the work that a failed request would waste. */
+/** About two minutes in all: less than the work that a failed request would waste. */
 const PAUSES_MS = [100, 300, 900, 3000, 9000, 20_000, 30_000, 30_000, 30_000];
 
 /**
- * Returns where the backups of this run are: those of cluster.yaml, or those of another cluster.
- * @throws DeployError if cluster.yaml names no place for backups
+ * Returns the settings and the bucket of this run's backups: those of cluster.yaml, or those of another cluster.
+ * @throws DeployError if cluster.yaml names no location for backups
  */
 export function backupPlace(
   { desired, source, service_secrets = {}, signal }: RunOptions,

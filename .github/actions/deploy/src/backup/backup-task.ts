@@ -10,11 +10,11 @@ import type { BucketRun } from './bucket-run.ts';
 /** The databases that a run copies. */
 export interface Task {
   readonly chosen: Choice;
-  /** The chosen ones that have tables with data. */
+  /** The chosen databases that have tables with data. */
   readonly databases: readonly Database[];
-  /** Those with data that nobody has chosen. */
+  /** Databases that have data but were not chosen. */
   readonly others: readonly string[];
-  /** cluster.yaml names them, and the cluster has none such. */
+  /** Databases that cluster.yaml names but the cluster does not have. */
   readonly absent: readonly string[];
 }
 

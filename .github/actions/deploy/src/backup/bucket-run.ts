@@ -21,16 +21,16 @@ import { bytes } from '../world/gates.ts';
 import { type BackendRow, type ClusterRows, unknown } from '../world/world.ts';
 import { Connected } from './connected.ts';
 
-/** StarRocks repeats failed uploads for a day, and says so only in its row. */
+/** StarRocks retries failed uploads for a day, and shows the errors only in the job's row. */
 const PACE: Pace = { pollMs: 3000, stillMs: 600_000 };
 
-/** For tests. */
+/** Tests replace these. */
 export interface Means {
   readonly pace?: Pace;
   readonly connected?: Connected;
 }
 
-/** One run between the cluster and its bucket: what it has found out and done, and how it works. */
+/** The state and the shared steps of a backup, a proof or a restore. */
 export class BucketRun {
   readonly options: RunOptions;
   readonly connected: Connected;
@@ -45,9 +45,9 @@ export class BucketRun {
   readonly advice: string[] = [];
   /** The result in one clause. */
   headline = '';
-  /** For a person who is asked; null for the usual one of the verb. */
+  /** The question that asks for confirmation; null for the command's usual question. */
   question: string | null = null;
-  /** The table that has a restored one beside it. */
+  /** The table next to which this run has restored a copy, as `sales.orders`. */
   beside: string | null = null;
   /** Names of the backups whose files this run has checked. */
   readonly checked = new Set<string>();
@@ -63,8 +63,8 @@ export class BucketRun {
   }
 
   /**
-   * Does the work and reports it. Problems are in the report; only defects of ours are thrown.
-   * @param interrupted what to say if the run is cancelled and the work does not end
+   * Waits for the work and returns the report. Problems go into the report; only bugs in this program are thrown.
+   * @param interrupted the problem to report if the run is cancelled and the work does not end
    */
   async report(work: Promise<void>, interrupted: ConstructorParameters<typeof DeployError>[0]): Promise<RunReport> {
     const { signal, secrets, dryRun } = this.options;
@@ -89,7 +89,7 @@ export class BucketRun {
     }
   }
 
-  /** StarRocks keeps the keys of a repository in its metadata, and those of another cluster do not belong there. */
+  /** Drops the repository for another cluster's bucket, because StarRocks keeps a repository's keys in its metadata. */
   async #forgetSource(): Promise<void> {
     if (this.#borrowed === null || this.options.signal.aborted) return;
     const statement = `DROP REPOSITORY ${sqlName(this.#borrowed)}`;
@@ -105,7 +105,7 @@ export class BucketRun {
     this.#steps.plan(steps);
   }
 
-  /** Does the next steps. One that cannot be done does not keep the run from the others. */
+  /** Runs one planned step for each item. A step that fails with `code` is recorded, and the other steps still run. */
   async each<T>(all: readonly T[], code: Problem['code'], work: (one: T) => Promise<string>): Promise<void> {
     for (const one of all) {
       try {
@@ -141,11 +141,14 @@ export class BucketRun {
     });
   }
 
-  /** Tries the bucket, and makes StarRocks use it. @returns the name of the repository */
+  /**
+   * Tests the bucket, and registers it as a repository in StarRocks.
+   * @returns the name of the repository
+   */
   async openRepository(): Promise<string> {
     const { settings, sql, bucket } = this.connected;
     const { mode, source, desired } = this.options;
-    // A restore has read the bucket already, and its keys need not write.
+    // A restore has read the bucket already, and needs no write access.
     if (mode !== 'restore') await this.tryBucket();
     const name = repositoryName(source?.cluster ?? desired.cluster.cluster);
     await this.underLock(() => makeRepository(sql, name, settings, bucket.isByPath));
@@ -172,7 +175,7 @@ export class BucketRun {
     return this.options.source !== undefined;
   }
 
-  /** BEs that can take replicas. */
+  /** The number of live BEs that can hold replicas. */
   get ableBackends(): number {
     return this.#holders().length;
   }
@@ -191,12 +194,12 @@ export class BucketRun {
     await this.connected.bucket.write(name, `${JSON.stringify(value, null, 1)}\n`);
   }
 
-  /** How a restore works in this run. */
+  /** Returns the connections and settings that a restore needs. */
   toRestore(repository: string): ToRestore {
     const { connected, options, pace } = this;
     return {
       ...{ repository, pace, sql: connected.sql, signal: options.signal },
-      // StarRocks would want three replicas, also where there are fewer BEs.
+      // By default StarRocks asks for three replicas, even if there are fewer BEs.
       replicas: Math.max(1, Math.min(options.desired.cluster.default_replication_num, this.ableBackends)),
       doing: what => this.doing(what),
       underLock: work => this.underLock(work),
@@ -214,7 +217,7 @@ export class BucketRun {
     return Math.min(...this.#holders().map(({ raw }) => bytes(raw['AvailCapacity'] ?? '') ?? 0));
   }
 
-  /** How often a run that proves a backup says that it lives. */
+  /** The interval between the heartbeats of a run that proves a backup. */
   get beatMs(): number {
     return 4 * this.pace.pollMs;
   }
@@ -224,7 +227,8 @@ export class BucketRun {
   }
 
   /**
-   * Does this while no deploy runs. A deploy that comes later waits for the job that has begun.
+   * Runs `work` under the cluster's lock, so that no deploy runs meanwhile. A later deploy waits for any StarRocks job
+   * that `work` has started.
    * @param touched machines that the work changes
    */
   async underLock<T>(work: () => Promise<T>, touched: readonly string[] = []): Promise<T> {
@@ -252,11 +256,11 @@ const BEFORE_LOCK = {
   hint: 'Run it again.',
 } as const;
 
-/** `2026-12-24 01:00 UTC` */
+/** Formats an ISO time as `2026-12-24 01:00 UTC`. */
 export const timeText = (iso: string): string => `${iso.slice(0, 16).replace('T', ' ')} UTC`;
 
 /**
- * Prepares a run that a person cannot limit to some hosts.
+ * Prepares a run that always covers the whole cluster, and rejects a choice of hosts.
  * @throws DeployError for a problem that a person must fix first
  */
 export async function prepareForAll(what: string, ...asked: Parameters<typeof prepare>): Promise<RunOptions> {

@@ -11,13 +11,13 @@ const AT_ONCE = 4;
 
 /** The faults that a check has found in a backup. */
 interface Faults {
-  /** Each with the table or database that cannot come back, as `sales.orders`. */
+  /** Faults in the data. `of` names the table or database that cannot be restored, as `sales.orders`. */
   readonly data: readonly { readonly of: string; readonly why: string }[];
-  /** Clauses about the objects that this program has written. */
+  /** Faults in the objects that this program wrote itself, one clause each. */
   readonly others: readonly string[];
 }
 
-/** @param wanted tables by database; null for all of it */
+/** @param wanted the tables to check, by database; null for a whole database */
 async function faultsOf(
   run: BucketRun,
   backup: Manifest,
@@ -55,9 +55,9 @@ function textOf({ data, others }: Faults): string | null {
 }
 
 /**
- * Compares a backup with the bucket, and marks it there, or takes the mark of an earlier check away. Damage that nobody knew
- * of is a problem of the run.
- * @returns the backup as it is now
+ * Checks that the bucket has all files of a backup, and sets or clears the backup's damage mark. Newly found damage is
+ * added to the run's problems.
+ * @returns the backup with its current damage
  */
 export async function checkBackup(run: BucketRun, backup: Backup): Promise<Backup> {
   const { damaged: before, ...sound } = backup;
@@ -93,8 +93,8 @@ interface Needed {
 }
 
 /**
- * Looks whether the bucket has every file that a restore needs: StarRocks would wait for some for ever, and do without
- * others. Other damage of the backup is told, and keeps nothing from coming back.
+ * Checks that the bucket has every file that a restore needs: StarRocks waits for ever for some missing files, and
+ * silently skips others. Damage elsewhere in the backup is reported, but does not stop the restore.
  * @throws DeployError E_ROWS_LOST, with the newest other backup that has the table
  */
 export async function checkBeforeRestore(
@@ -137,13 +137,13 @@ export async function otherBackupHint(run: BucketRun, backup: Manifest, what: st
 }
 
 /**
- * Notes in the bucket that data of a backup did not come back as it was. The backup never counts again.
+ * Records in the bucket that a restore of this backup returned wrong data. The mark is permanent.
  * @param why a clause
  */
 export const markDamaged = (run: BucketRun, name: string, why: string): Promise<void> =>
   mark(run, name, { why, by: 'restore' });
 
-/** If the bucket refuses, the report says so. */
+/** If the bucket refuses the write, the report gets a note. */
 async function mark(run: BucketRun, name: string, damage: Damage): Promise<void> {
   if (run.onlyReads || run.options.dryRun) return;
   try {

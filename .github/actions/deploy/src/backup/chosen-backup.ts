@@ -5,11 +5,12 @@ import { type Backup, isLost } from '../starrocks/backup/manifest.ts';
 import type { BucketRun } from './bucket-run.ts';
 
 /**
- * Returns the backup that a person means. Without a name, that is the newest of this cluster. A cluster that has none, as
- * after the loss of all machines, gets the newest of the one cluster that has left some, and the run says so.
- * @param from its name; '' for the newest
- * @param among the backups that have what is wanted; by default those with all the data that cluster.yaml chooses
- * @throws DeployError E_RESTORE if it is not there, or if it is not clear whose backup is meant
+ * Returns the backup that the user asks for. Without a name, that is this cluster's newest. If this cluster has none,
+ * as after the loss of all machines, it is the newest of the only other cluster that has backups there, and the run
+ * says so.
+ * @param from the backup's name; '' for the newest
+ * @param among selects suitable backups; by default those with all databases that cluster.yaml chooses
+ * @throws DeployError E_RESTORE if there is no such backup, or if several other clusters have backups there
  */
 export async function chooseBackup(run: BucketRun, from: string, among?: (one: Backup) => boolean): Promise<Backup> {
   const { source, desired, databases } = run.options;
@@ -18,7 +19,7 @@ export async function chooseBackup(run: BucketRun, from: string, among?: (one: B
   if (whole !== undefined) throw onlyByStarRocks(whole);
   const name = source?.name ?? from;
   const wanted = databases ?? (source === undefined ? desired.cluster.backup?.databases : undefined);
-  // After the loss of a cluster, a schedule may have backed up the new and empty one.
+  // After the loss of a cluster, a scheduled run may have backed up its empty replacement.
   const withData = all.filter(one => Object.keys(one.databases).length > 0);
   const fitting = among === undefined ? withData.filter(one => covers(one.chosen, wanted)) : all.filter(among);
   const found = name === '' ? newest(fitting.length > 0 ? fitting : withData) : all.find(one => one.name === name);

@@ -10,7 +10,7 @@ import { backupPlace } from './backup-place.ts';
 /** An election takes up to 50 s, and an FE that restarts about as long. */
 const GAP = { limitMs: 120_000, pauseMs: 1000 };
 
-/** The cluster and its bucket, for work that lasts longer than a connection. */
+/** The machines, the SQL session and the bucket of a backup or restore. It reconnects, because the work takes hours. */
 export class Connected {
   readonly settings: VolumeSettings;
   readonly machines: Machines;
@@ -40,7 +40,7 @@ export class Connected {
         return rows.known ? rows.value.leader : null;
       },
       reconnect: async () => {
-        // Locks end with their connections.
+        // Reconnecting would release the locks, which end with their connections.
         if (this.machines.locked.size > 0) return false;
         await this.connect();
         return true;

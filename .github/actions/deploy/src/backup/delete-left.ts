@@ -7,12 +7,15 @@ import { withOwners } from '../starrocks/backup/whose-backup.ts';
 import { isRunning } from '../starrocks/backup-jobs.ts';
 import type { BucketRun } from './bucket-run.ts';
 
-/** Another cluster notes a snapshot a moment after it has begun it, and one that runs release 0.3.0 notes none. */
+/**
+ * How long an unclaimed snapshot stays in a bucket that another cluster shares. That cluster records a snapshot only a
+ * moment after starting it, and release 0.3.0 records none.
+ */
 const OF_OTHERS_MS = 86_400_000;
 
 /**
- * Deletes the snapshots and folders that belong to no backup, and with which no run goes on. Snapshots that this program has
- * not named stay. If that fails, the next run tries again.
+ * Deletes the snapshots and folders that belong to no backup and that no run will resume. Snapshots that this program
+ * did not name stay. If deleting fails, the next run tries again.
  */
 export async function deleteLeft(run: BucketRun): Promise<void> {
   const { bucket } = run.connected;
@@ -32,8 +35,8 @@ export async function deleteLeft(run: BucketRun): Promise<void> {
 }
 
 /**
- * A snapshot is first a running job, then in a note, then in a manifest. Asking in this order, after the candidates, misses
- * none that another run hands on meanwhile.
+ * A snapshot appears first as a running job, then in a progress record, then in a manifest. Listing the candidates
+ * first and then reading these three in that order misses no snapshot that another run advances meanwhile.
  */
 async function findLeft(run: BucketRun, now: Date): Promise<{ snapshots: string[]; folders: string[] }> {
   const { bucket, sql } = run.connected;

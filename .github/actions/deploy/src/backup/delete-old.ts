@@ -4,14 +4,14 @@ import { surplus } from '../starrocks/backup/surplus.ts';
 import { runningBackups } from '../starrocks/backup-jobs.ts';
 import type { BucketRun } from './bucket-run.ts';
 
-/** Deletes the backups that are too many. If that fails, the new backup is no worse for it, and the next run tries again. */
+/** Deletes the backups beyond `keep`. A failure does not affect the new backup, and the next run tries again. */
 export async function deleteOld(run: BucketRun, keep: number): Promise<void> {
   const { bucket, sql } = run.connected;
   run.doing('deleting old backups');
   try {
     if (surplus(await run.backups(), keep).length > 0) {
       await run.underLock(async () => {
-        // Another run may restore one of them, or go on with a snapshot of one.
+        // Another run may be restoring one of them, or resuming one of their snapshots.
         if ((await runningBackups(sql)).size > 0) throw new DeployError(BUSY);
         const old = surplus(await run.backups(), keep);
         for (const one of old) await bucket.retire(one);

@@ -11,7 +11,7 @@ export async function listBackups(input: RunInput, env: Env): Promise<Backup[]> 
   try {
     await connected.connect();
     const all = await connected.bucket.backups();
-    // A person who names another cluster knows whose they are.
+    // The user has named the other cluster, so its backups need no mark as foreign.
     return options.source === undefined ? withOwners(all, identityOf(null, connected.hosts)) : all;
   } finally {
     await connected.machines.close();

@@ -4,18 +4,17 @@ import { visible } from '../safe-text/visible.ts';
 import { type Backup, begunIn } from '../starrocks/backup/manifest.ts';
 import { timeText } from './bucket-run.ts';
 
-/** Returns a line for each backup: when it was begun, its name and what it holds; below it, why it does not count. */
+/** Returns a line for each backup with its start time, name and contents, followed by remarks such as damage. */
 export function listText(backups: readonly Backup[]): string {
   if (backups.length === 0) return 'The bucket has no backup of this cluster. `npm run backup` makes one.';
   return backups.flatMap(one => [line(one), ...remarks(one).flatMap(text => wrapped(visible(text), 2))]).join('\n');
 }
 
-/** Databases that are named with their tables. */
 const NAMED = 8;
 
 /**
- * Returns the backups, what one of them holds, and how to bring it back.
- * @param from as the person has written it; '' for the newest
+ * Returns the list of backups, the contents of one of them, and the commands that restore it.
+ * @param from the value of `--from`; '' for the newest
  */
 export function contentText(backups: readonly Backup[], from: string): string {
   const newest = backups.find(one => one.foreign !== true) ?? backups[0];

@@ -7,14 +7,15 @@ import { deleteOld } from './delete-old.ts';
 import { tellPrometheus } from './tell-prometheus.ts';
 
 /**
- * Ends a run: checks the files of every backup that stays, deletes the others and what failed runs left, and tells Prometheus.
+ * Ends a backup run: checks the files of the backups to keep, deletes the other backups and the files of failed runs,
+ * and updates Prometheus.
  * @throws DeployError E_STORAGE if a backup cannot be checked; nothing is deleted then
  */
 export async function lookAfterBackups(run: BucketRun): Promise<void> {
   const keep = run.options.desired.cluster.backup?.keep ?? Number.POSITIVE_INFINITY;
   const all = (await run.backups()).filter(one => one.foreign !== true);
   const flawed: string[] = [];
-  // The newest first: in the place of a damaged one, an older one stays.
+  // Check the newest first: if one is damaged, an older one is kept instead.
   for (const [at, one] of all.entries()) {
     if (run.checked.has(one.name) || surplus(all, keep).includes(one)) continue;
     const now = await checkBackup(run, one);
@@ -23,7 +24,7 @@ export async function lookAfterBackups(run: BucketRun): Promise<void> {
     if (flawOf(now) !== null && !isTold) flawed.push(`The backup ${now.name} does not count. It ${flawOf(now)}.`);
   }
   run.advice.push(...flawed);
-  // The bucket may lack the mark of a damaged backup.
+  // Delete no backup after finding damage: writing the damage mark may have failed.
   const isBad = run.problems.some(({ code }) => code === 'E_ROWS_LOST');
   if (!isBad) await deleteOld(run, keep);
   await deleteLeft(run);

@@ -2,7 +2,10 @@ import { someNames } from '#compiler/diagnostics/counted.ts';
 import { type Problem, problem } from '../error.ts';
 import type { Restored } from '../starrocks/backup/restore-database.ts';
 
-/** Returns a problem for each table that came back without all its rows. @param nameOf how the reader knows a table */
+/**
+ * Returns a problem for each restored table that lacks rows.
+ * @param nameOf returns the name of a table for the message
+ */
 export const lostRows = (nameOf: (table: string) => string, { tables }: Restored): Problem[] =>
   [...tables].flatMap(([table, { lost }]) =>
     lost.length === 0

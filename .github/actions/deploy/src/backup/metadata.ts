@@ -11,7 +11,7 @@ import type { World } from '../world/world.ts';
 import { type BucketRun, timeText } from './bucket-run.ts';
 import { chooseBackup } from './chosen-backup.ts';
 
-/** The image holds hashes of passwords and the keys of catalogs, so others who may read the bucket must not read it. */
+/** The image holds password hashes and the keys of catalogs, so it is encrypted against other readers of the bucket. */
 function placeOf({ connected: { bucket, settings } }: BucketRun, backup: string): Place {
   const key = keysOf(settings)?.secretAccessKey;
   if (key === undefined) throw notSaved('this run has no secret key of the bucket to encrypt it with');
@@ -25,12 +25,12 @@ const imageOn = (machine: World['hosts'][string] | undefined): number =>
   (machine?.known === true ? machine.value.fe.image : null) ?? -1;
 
 /**
- * Asks for an image of the metadata. StarRocks begins it up to a minute later, so the run copies data meanwhile.
- * @returns the second half, which brings the image into the bucket; it throws DeployError E_METADATA or E_STORAGE
+ * Asks StarRocks for a metadata image. StarRocks starts it up to a minute later, so the run copies data meanwhile.
+ * @returns a function that waits for the image and uploads it; it throws DeployError E_METADATA or E_STORAGE
  */
 export async function beginMetadata(run: BucketRun, backup: string): Promise<() => Promise<SavedMetadata>> {
   const { sql, hosts, machines } = run.connected;
-  // An FE that was away has an older image than the others, and may get theirs before the new one.
+  // Take the highest number: an FE that was down may fetch the others' old image, which would look like the new one.
   const before = Math.max(...frontendsOf(run).map(({ address }) => imageOn(hosts[address])));
   const refusal = await sql.query('ALTER SYSTEM CREATE IMAGE').then(
     () => null,
@@ -74,7 +74,8 @@ const notSaved = (why: string, hint = 'Fix that, and run the backup again.'): De
   new DeployError({ code: 'E_METADATA', message: `The metadata of the FEs is not in the backup: ${why}.`, hint });
 
 /**
- * Puts the metadata of a backup beside that of an FE. Needs no running StarRocks, and changes nothing that one reads.
+ * Downloads the FE metadata of a backup into a folder next to an FE's own metadata. Needs no running StarRocks, and
+ * changes no file that StarRocks reads.
  * @param from name of the backup; '' for the newest with metadata
  */
 export async function fetchMetadata(run: BucketRun, from: string): Promise<void> {
@@ -96,7 +97,7 @@ export async function fetchMetadata(run: BucketRun, from: string): Promise<void>
   if (options.dryRun) return;
   await run.each([metadata], 'E_METADATA', async () => {
     run.doing('reading the metadata from the bucket');
-    // Only the last byte tells whether it is whole, and tar runs as root: read it once before the machine gets it.
+    // The checksum is known only after the last byte, and tar runs as root: verify the archive before sending it.
     for await (const _chunk of unseal(metadata, placeOf(run, name)));
     const machine = { host, connection: connections.reached(host.address) };
     await writeImage(machine, folder, unseal(metadata, placeOf(run, name)));

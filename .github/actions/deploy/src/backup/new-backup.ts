@@ -12,7 +12,9 @@ import { listSnapshot } from '../starrocks/backup/snapshot-layout.ts';
 import type { BucketRun } from './bucket-run.ts';
 import { checkBackup } from './check-backups.ts';
 
-/** Names a backup after the moment. If that folder is taken, as by another cluster, it takes the next free second. */
+/**
+ * Names a backup after its start time. If that folder exists, perhaps from another cluster, uses the next free second.
+ */
 export async function freeName({ connected: { bucket } }: BucketRun, begun: Date): Promise<string> {
   for (let at = begun.getTime(); ; at += 1000) {
     const name = backupName(new Date(at));
@@ -22,12 +24,12 @@ export async function freeName({ connected: { bucket } }: BucketRun, begun: Date
 
 type About = Pick<Manifest, 'name' | 'repository' | 'missing' | 'metadata' | 'chosen' | 'cluster_snapshot'>;
 
-/** They come and go after the manifest. */
+/** Objects that are written or deleted after the file list is made, so the manifest does not list them. */
 const LATER: readonly string[] = [OBJECTS.manifest, OBJECTS.copy, OBJECTS.done, OBJECTS.proof, OBJECTS.damaged];
 
 /**
- * Lists the files of a backup and writes its manifest: with that, it exists. Then finds it again as any other run would, and
- * checks it. Damage is a problem of the run.
+ * Lists the files of a backup and writes its manifest, which makes the backup exist. Then reads it back as any other
+ * run would, and checks its files. Damage is added to the run's problems.
  * @throws DeployError E_STORAGE
  */
 export async function concludeBackup(

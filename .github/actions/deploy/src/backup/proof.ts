@@ -3,23 +3,23 @@ import { OBJECTS } from '../starrocks/backup/manifest.ts';
 import type { Restored } from '../starrocks/backup/restore-database.ts';
 import type { BucketRun } from './bucket-run.ts';
 
-/** Whether rows have come back, and none is missing. Empty tables prove nothing. */
+/** Whether some rows were restored and none is missing. Empty tables prove nothing. */
 export const isProof = (all: readonly Restored[]): boolean => {
   const tables = all.flatMap(one => [...one.tables.values()]);
   return tables.every(({ lost }) => lost.length === 0) && tables.some(({ rows }) => rows > 0);
 };
 
-/** Tables that a restore has brought back unchanged. */
+/** The tables that a restore returned unchanged. */
 export interface Proof {
-  /** By table. */
+  /** The number of rows, by table. */
   readonly rows: Readonly<Record<string, number>>;
   /** Tables whose values were compared with the original too. */
   readonly values: readonly string[];
 }
 
 /**
- * Notes in the bucket that a backup has proven itself. If that fails, the report says so.
- * @param name of the backup
+ * Records in the bucket that a restore of this backup succeeded. If that fails, the report gets a note.
+ * @param name the backup's name
  */
 export async function noteProof(run: BucketRun, name: string, proof: Proof): Promise<void> {
   if (run.onlyReads) return;

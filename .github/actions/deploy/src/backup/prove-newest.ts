@@ -8,13 +8,13 @@ import { prove, removeLeft } from './prove.ts';
 import { tellPrometheus } from './tell-prometheus.ts';
 
 /**
- * Proves that the newest backup can be restored, and makes none.
+ * Proves that the newest backup can be restored, without making a new one.
  * @throws DeployError for a problem that a person must fix first
  */
 export const proveNewest = async (...asked: Parameters<typeof prepare>): Promise<RunReport> =>
   runProof(await prepareForAll('A backup', ...asked));
 
-/** One run from observation to report. */
+/** Runs a proof with prepared options, and returns its report. */
 export function runProof(options: RunOptions, means?: Means): Promise<RunReport> {
   const run = new BucketRun(options, means);
   return run.report(carryOut(run), INTERRUPTED);

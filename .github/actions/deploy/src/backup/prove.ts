@@ -14,12 +14,12 @@ import { checkBeforeRestore, markDamaged } from './check-backups.ts';
 import { lostRows } from './lost-rows.ts';
 import { isProof, noteProof } from './proof.ts';
 
-/** By database. */
 type Counts = Readonly<Record<string, RowCounts>>;
 
 /**
- * Brings a part of a backup back in a database of its own, compares it with the backup and with the original, and deletes
- * it. Each table that is not whole, or cannot come back for its files, is a problem of the run, and marks the backup.
+ * Restores a sample of a backup into a temporary database, compares it with the recorded row counts and with the
+ * original tables, and drops it. A table that lacks rows or files is added to the run's problems, and marks the backup
+ * as damaged.
  * @returns the result in a clause
  * @throws DeployError if nothing can be compared
  */
@@ -33,12 +33,12 @@ export async function prove(run: BucketRun, backup: Manifest & Partial<Backup>, 
     return await bringSampleBack(run, backup, repository);
   } catch (error) {
     if (!(error instanceof DeployError) || error.problem.code !== 'E_ROWS_LOST') {
-      // Files that were lost since the check may be the reason.
+      // The cause may be files that were lost since the check, so check the backup again later.
       run.checked.delete(name);
       throw error;
     }
     run.problems.push(error.problem);
-    // The check has left a mark of its own.
+    // A failed file check has marked the backup already.
     if (error.problem.step !== 'check') await markDamaged(run, name, clause(error.problem.message));
     return 'it cannot come back whole';
   }
@@ -73,7 +73,7 @@ async function bringSampleBack(run: BucketRun, backup: Manifest, repository: str
   return concluded(run, name, from, result);
 }
 
-/** Deletes what killed runs have brought back to prove a backup. */
+/** Drops the temporary databases that killed runs created to prove a backup. */
 export async function removeLeft(run: BucketRun): Promise<void> {
   const { bucket, sql } = run.connected;
   run.notes.push(...(await removeLeftProofs({ sql, bucket, beatMs: run.beatMs }, what => run.doing(what))));
@@ -90,7 +90,7 @@ const countsOf = (samples: readonly Sample[], counts: Counts): RowCounts =>
     }),
   );
 
-/** Returns by table whether the values are those of the original; without tables that nobody can compare. */
+/** Returns, by table, whether the restored values equal the original's. Omits tables that cannot be compared. */
 async function compareAll(
   run: BucketRun,
   samples: readonly Sample[],
@@ -109,7 +109,7 @@ async function compareAll(
   for (const one of samples) {
     const counted = countedOf(one, counts);
     const there = now.get(one.table)?.get(one.partition ?? one.table);
-    // Somebody has written to the original meanwhile.
+    // The original was written to meanwhile, so the comparison means nothing.
     if (counted === undefined || !isUnchanged(there, counted)) found.delete(one.table);
   }
   return found;

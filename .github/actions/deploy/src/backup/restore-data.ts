@@ -11,19 +11,22 @@ import { lostRows } from './lost-rows.ts';
 import { type Kept, settingsOf } from './restore-definitions.ts';
 import type { RestoreStep } from './restore-steps.ts';
 
-/** Where the data comes from. */
+/** The backup that a restore reads, with its definitions and its repository in StarRocks. */
 export interface Origin {
   readonly backup: Backup;
   readonly kept: Kept;
   readonly repository: string;
 }
 
-/** Does the next step of the run. @returns null if the tables did not come back, which is a problem of the run then */
+/**
+ * Restores the data of one database, as the run's next step.
+ * @returns null if that failed; the failure is then among the run's problems
+ */
 export async function restoreData(run: BucketRun, step: RestoreStep, origin: Origin): Promise<Restored | null> {
   const { plan, counts, isBegun } = step;
   const settings = settingsOf(origin.kept, plan);
   const to = run.toRestore(origin.repository);
-  // One RESTORE gives all its tables the same number. Those that had fewer lose the others afterwards.
+  // One RESTORE gives all its tables the same number of replicas. Tables that had fewer are reduced afterwards.
   const had = settings.reduce((most, one) => Math.max(most, one.replicas), 0);
   const replicas = Math.min(had, run.ableBackends) || to.replicas;
   let restored: Restored | null = null;
@@ -47,13 +50,13 @@ export async function restoreData(run: BucketRun, step: RestoreStep, origin: Ori
 
 function tellExpiry(run: BucketRun, { plan }: RestoreStep, { kept }: Origin, { held, notHeld }: Restored): void {
   run.undone.push(...notHeld.map(refusalText));
-  // An earlier run may have switched it off, and then only the backup knows it.
+  // An earlier run may have switched expiry off, and then only the backup has the original setting.
   const saved = new Map(settingsOf(kept, plan).map(({ table, expiry }) => [table, expiry]));
   for (const [table, expiry] of held)
     run.notes.push(...heldNotes({ database: plan.to, table }, { ...saved.get(table), ...expiry }));
 }
 
-/** A backup that went on a day later may have begun a snapshot anew. */
+/** Reports both times, because a backup that was resumed a day later may have taken a new snapshot. */
 function tellOffsets(run: BucketRun, { plan }: RestoreStep, { backup, kept }: Origin): void {
   if (isBeside(plan) || !kept.definitions.loads.some(({ database }) => database === plan.from)) return;
   const [read, copied] = [begunIn(backup).toISOString(), plan.as_of].map(timeText);
@@ -67,13 +70,13 @@ async function tellRows(
   restored: Restored,
 ): Promise<void> {
   const lost = lostRows(table => `${plan.to}.${table}`, restored);
-  // Nobody is to put a table that lacks rows in the place of another one.
+  // Never offer to swap in a table that lacks rows.
   run.beside = lost.length === 0 ? besideOf(plan) : null;
   if (run.beside !== null) run.notes.push(`To swap it in: npm run restore -- ${run.beside} --swap`);
   const [first] = plan.tables.filter(({ to }) => restored.tables.get(to)?.lost.length !== 0);
   if (first === undefined) return;
   const what = `${plan.from}.${first.from}`;
-  // Since the earlier run, somebody may have dropped a partition of a sound backup.
+  // A resumed restore does not blame the backup: a partition may have been dropped since the earlier run.
   if (!isBegun) await markDamaged(run, backup.name, `${what} came back without all its rows`);
   const hint = isBegun ? SINCE_THEN : await otherBackupHint(run, backup, what);
   run.problems.push(...lost.map(one => ({ ...one, hint })));

@@ -10,13 +10,13 @@ import type { BucketRun } from './bucket-run.ts';
 
 /** The definitions that a backup keeps beside its snapshots. */
 export interface Kept {
-  /** Empty in format 1. */
+  /** Empty for a backup of format 1. */
   readonly definitions: Definitions;
-  /** The statements of format 1; null in any other. */
+  /** The SQL statements of a backup of format 1; null for later formats. */
   readonly text: string | null;
 }
 
-/** If the bucket has lost the definitions, the data can still come back. */
+/** Does not fail if the bucket has lost the definitions, because the data can still be restored. */
 export async function readKept(run: BucketRun, { name, format }: Manifest): Promise<Kept> {
   const { bucket } = run.connected;
   const found = await bucket.find(`${name}/${format === 1 ? OBJECTS.definitions : OBJECTS.catalog}`);
@@ -45,17 +45,20 @@ export const settingsOf = ({ definitions }: Kept, { from, to, tables }: Restorin
   });
 };
 
-/** The data of a run. */
+/** The data that a run has restored. */
 interface Back {
   readonly part: Part;
   readonly plans: readonly Restoring[];
-  /** Databases whose data is not back. A view in one would take its name from the next restore. */
+  /** Databases whose data was not restored. Creating a view in one would make the next restore find its name taken. */
   readonly failed: readonly string[];
-  /** An earlier run has begun it. */
+  /** An earlier run began this restore. */
   readonly isResumed: boolean;
 }
 
-/** Brings back what belongs to the data. @returns a sentence about each thing that is not as it was */
+/**
+ * Restores the users, grants, views and settings that belong to the restored data.
+ * @returns a sentence about each one that differs from the backup
+ */
 export async function restoreDefinitions(run: BucketRun, kept: Kept, back: Back): Promise<string[]> {
   const { sql } = run.connected;
   const { part, plans, isResumed } = back;
@@ -79,7 +82,7 @@ const NOT_IN_FORMAT_1 =
 async function belonging(run: BucketRun, kept: Kept, { part, plans, failed }: Back): Promise<Definitions> {
   const { definitions } = kept;
   if (part.kind === 'all') return ofCluster(definitions, name => hasDatabase(part, name) && !failed.includes(name));
-  // Nobody gets a right on a copy, and nothing reads it.
+  // A copy next to the original gets only its table settings: no grants, and no views that read it.
   if (plans.some(isBeside)) return { ...NOTHING, tables: plans.flatMap(plan => settingsOf(kept, plan)) };
   if (part.kind === 'database') return ofDatabase(definitions, part.database);
   return ofTable(definitions, part, (await readPresent(run.connected.sql)).get(part.database) ?? []);

@@ -15,18 +15,18 @@ import type { BucketRun } from './bucket-run.ts';
 import { otherBackupHint } from './check-backups.ts';
 import { type Kept, withoutData } from './restore-definitions.ts';
 
-/** The data of one database comes back. */
+/** The restore of one database's data. */
 export interface RestoreStep {
   readonly plan: Restoring;
-  /** Of its database in the backup. */
+  /** The row counts that the backup recorded for this database. */
   readonly counts: RowCounts;
   /** An earlier run has sent its RESTORE. */
   readonly isBegun: boolean;
 }
 
 /**
- * Decides where each database comes back, and finds those that an earlier run has begun.
- * @throws DeployError E_RESTORE if the backup does not have the part, or if no name is free
+ * Decides under which name each database is restored, and finds the restores that an earlier run began.
+ * @throws DeployError E_RESTORE if the backup lacks the requested part, or if no name is free
  */
 export async function restoreSteps(run: BucketRun, part: Part, backup: Backup, kept: Kept): Promise<RestoreStep[]> {
   const { sql } = run.connected;
@@ -43,12 +43,12 @@ export async function restoreSteps(run: BucketRun, part: Part, backup: Backup, k
     if (found !== null) begun.push(found);
   }
   const others = wanted.filter(plan => !begun.some(({ from }) => from === plan.from));
-  // Their old partitions may be expiring, so they come first.
+  // Finish the begun restores first: StarRocks may be expiring their old partitions.
   const plans = [...begun, ...planRestore(part, others, present)];
   return plans.map(plan => ({ plan, counts: countsOf(plan), isBegun: begun.includes(plan) }));
 }
 
-/** Names an older backup that has what this one lacks. */
+/** If this backup lacks the requested part, the error names another backup that has it. */
 async function wantedOf(run: BucketRun, part: Part, backup: Backup, kept: Kept): Promise<Restoring[]> {
   const lacking = withoutData(backup, kept);
   const onlyDefined = kept.definitions.databases.filter(name => !lacking.includes(name));
@@ -61,7 +61,7 @@ async function wantedOf(run: BucketRun, part: Part, backup: Backup, kept: Kept):
   }
 }
 
-/** If the bucket has lost them, the data can still come back. */
+/** Does not fail if the bucket has lost the row counts, because the data can still be restored. */
 async function readCounts(run: BucketRun, { name }: Backup): Promise<ReadonlyMap<string, RowCounts>> {
   const text = await run.connected.bucket.find(`${name}/${OBJECTS.rows}`);
   try {

@@ -27,21 +27,21 @@ import { type RestoreStep, restoreSteps } from './restore-steps.ts';
 import { swap } from './swap.ts';
 import { tellPrometheus } from './tell-prometheus.ts';
 
-/** The part of a backup that a person wants back. */
+/** The part of a backup that the user asks to restore. */
 export interface Wanted {
   /** `all`, a database, or a table as `sales.orders`. */
   readonly what: string;
   /** Name of the backup; '' for the newest. */
   readonly from: string;
   /**
-   * `data`, the default, brings `what` back. `swap` puts the table that has come back in the place of `what`. `metadata`
-   * brings that of the FEs onto a machine.
+   * `data`, the default, restores `what`. `swap` replaces the table `what` with its restored copy. `metadata` downloads
+   * the FE metadata onto a machine.
    */
   readonly task?: 'data' | 'swap' | 'metadata';
 }
 
 /**
- * Brings data back from the bucket, and compares it with the backup. Never writes over a table.
+ * Restores data from the bucket, and compares it with the backup. Never overwrites a table.
  * @throws DeployError for a problem that a person must fix first
  */
 export async function restore(
@@ -54,7 +54,7 @@ export async function restore(
   return runRestore(await prepareForAll('A restore', input, env, onProgress, signal), wanted);
 }
 
-/** One run from observation to report. */
+/** Runs a restore with prepared options, and returns its report. */
 export function runRestore(options: RunOptions, wanted: Wanted, means?: Means): Promise<RunReport> {
   const run = new BucketRun(options, means);
   const { task, what, from } = wanted;
@@ -93,7 +93,7 @@ async function carryOut(run: BucketRun, { what, from }: Wanted): Promise<void> {
   run.doing(null);
 }
 
-/** After the loss of a cluster, a schedule may have backed up the new and empty one. */
+/** Skips empty backups: after the loss of a cluster, a scheduled run may have backed up its empty replacement. */
 const mayHave = ({ chosen, databases }: Backup, database: string): boolean =>
   covers(chosen, [database]) && Object.keys(databases).length > 0;
 

@@ -3,8 +3,8 @@ import { OBJECTS } from '../starrocks/backup/manifest.ts';
 import type { BucketRun } from './bucket-run.ts';
 
 /**
- * Writes into a backup what StarRocks leaves out of its snapshots. No other work may speak to the cluster meanwhile.
- * @param name of the backup
+ * Saves the definitions that StarRocks' snapshots omit. Nothing else may use the SQL session meanwhile.
+ * @param name the backup's name
  */
 export async function saveDefinitions(run: BucketRun, name: string): Promise<void> {
   run.doing('reading users, grants and views');

@@ -5,8 +5,8 @@ import { concludeBackup } from './new-backup.ts';
 import { tellPrometheus } from './tell-prometheus.ts';
 
 /**
- * StarRocks cannot copy tables that are on object storage. It keeps snapshots of the whole cluster by itself: this switches
- * them on, and notes in the bucket which one there is, so that everybody is told how old it is.
+ * StarRocks cannot back up tables on object storage, but it can take snapshots of the whole cluster by itself. This
+ * switches them on, and records the newest one in the bucket, so that its age is reported like that of a backup.
  */
 export async function snapshotCluster(run: BucketRun): Promise<void> {
   const { connected, options, notes } = run;

@@ -13,7 +13,7 @@ import { clause, SqlFailure } from '../starrocks/sql-failure.ts';
 import type { BucketRun } from './bucket-run.ts';
 
 /**
- * Puts a table that came back in the place of the old one, with the same rights. Deletes nothing.
+ * Replaces a table with its restored copy, which gets the same grants. Deletes nothing.
  * @param what the table, as `sales.orders`
  * @throws DeployError E_RESTORE
  */

@@ -6,7 +6,7 @@ import { standingOf } from '../starrocks/backup/standing.ts';
 import type { BucketRun } from './bucket-run.ts';
 
 /**
- * Returns the file that tells a Prometheus when the last backups were made.
+ * Returns the Prometheus rule file that holds the times of the last backups.
  * @param all the newest first
  */
 export function rulesOf({ cluster, backup }: ClusterJson, all: readonly Backup[]): string {
@@ -19,7 +19,7 @@ export function rulesOf({ cluster, backup }: ClusterJson, all: readonly Backup[]
   });
 }
 
-/** Tells the Prometheus of the cluster, if cluster.yaml has one. */
+/** Writes the times of the last backups to the cluster's Prometheus, if cluster.yaml declares one. */
 export async function tellPrometheus(run: BucketRun): Promise<void> {
   const { connected, options } = run;
   const { cluster } = options.desired;

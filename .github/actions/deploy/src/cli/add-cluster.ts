@@ -69,7 +69,7 @@ function schemaFrom(top: string, text: string): string {
   return text.replaceAll(`./${SCHEMA}`, `../../${schema}`);
 }
 
-/** The other clusters may have the same machines. */
+/** Compiles together with the other clusters, because they may use the same machines. */
 function checkCompiles(file: string, text: string): void {
   const { files, diagnostics } = compile({ file, text, previous: null, others: otherClusters(file) });
   if (files !== null) return;

@@ -16,7 +16,7 @@ export interface SeenKey {
   readonly key: HostKey;
 }
 
-/** `other`: the key is revoked, or the machine is known with another one of its type. */
+/** `other`: the key is revoked, or known_hosts has a different key of that type for the machine. */
 export type KnownAs = 'same' | 'other' | 'none';
 
 export function knownAs(known: KnownHosts, { host, port, key }: SeenKey): KnownAs {
@@ -27,7 +27,7 @@ export function knownAs(known: KnownHosts, { host, port, key }: SeenKey): KnownA
   return keys.some(({ type }) => type === key.type) ? 'other' : 'none';
 }
 
-/** The file with these keys behind its last line, whatever that and its line ends are. @throws DeployError E_NOT_WRITTEN */
+/** Appends the keys to the text of a known_hosts file, and keeps its line ends. @throws DeployError E_NOT_WRITTEN */
 export function withHostKeys(read: string, seen: readonly SeenKey[], file: string): string {
   const text = knownHostsText(read);
   const end = /\r\n/.test(text) ? '\r\n' : '\n';
@@ -44,7 +44,7 @@ export function withHostKeys(read: string, seen: readonly SeenKey[], file: strin
   });
 }
 
-/** Renamed into place: a kill or a full disk leaves the old file whole. */
+/** Adds the keys to the file. It is replaced by a rename, so a kill or a full disk leaves the old one whole. */
 export async function addHostKeys(file: string, seen: readonly SeenKey[]): Promise<void> {
   const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return '';

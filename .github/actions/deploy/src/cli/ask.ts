@@ -14,7 +14,7 @@ export const canAsk = (): boolean =>
 type Hide = () => () => void;
 let hide: Hide = () => () => undefined;
 
-/** Makes a view that is drawn again and again disappear for questions: `of` hides it, and returns how to show it again. */
+/** Registers how to hide a live view during questions: `of` hides it, and returns a function that shows it again. */
 export function hideForQuestions(of: Hide): void {
   hide = of;
 }
@@ -26,12 +26,12 @@ export function hideForQuestions(of: Hide): void {
  */
 export async function ask(question: string, option = '--yes'): Promise<string | null> {
   const output = process.stderr.isTTY ? process.stderr : process.stdout;
-  // The terminal edits the line itself: so Ctrl-C ends the program, and an input that ended before the question is seen.
+  // Leave line editing to the terminal, so that Ctrl-C ends the program and an earlier end of input is noticed.
   const line = await answer(question, { option, output, echo: output, terminal: false });
   return line?.trim() ?? null;
 }
 
-/** Does the same for a secret: what is typed does not appear. */
+/** Asks for a secret, without showing what is typed. @returns null if nobody answers */
 export function askHidden(question: string, option: string): Promise<string | null> {
   const echo = new Writable({ write: (_text, _encoding, done) => done() });
   return answer(question, { option, output: process.stderr, echo, terminal: true });
@@ -66,7 +66,7 @@ interface Way {
   readonly terminal: boolean;
 }
 
-/** Nobody is there, so no other question waits. */
+/** Set once a question has gone unanswered. Later questions then give up at once. */
 let alone = false;
 
 async function answer(question: string, { option, output, echo, terminal }: Way): Promise<string | null> {
@@ -88,7 +88,7 @@ async function answer(question: string, { option, output, echo, terminal }: Way)
   // An input that ended before the terminal began to hide what is typed arrives as NUL.
   const watch = (typed: Buffer | string) => void (typed.includes('\0') && giveUp(missing));
   process.stdin.on('data', watch);
-  // readline would only close the question.
+  // On Ctrl-C, readline would only close the question, so raise the signal again.
   reader.once('SIGINT', () => {
     missing = '';
     reader.close();

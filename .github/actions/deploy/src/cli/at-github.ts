@@ -39,7 +39,7 @@ export async function checkGitHub({ repository, host, environment, password }: U
   return [...all, ...(settings?.has_issues === false ? [NO_ISSUES] : [])];
 }
 
-/** Of a repository; null where the token may not ask. */
+/** The settings of a repository, as GitHub's API returns them. */
 interface Settings {
   readonly private?: boolean;
   readonly has_issues?: boolean;
@@ -51,7 +51,7 @@ interface Check {
   /** Returns what the answer lacks, or null. The answer is null if GitHub has no such thing. */
   readonly lacks: (answer: Answer | null) => string | null;
   readonly mend: string;
-  /** The text to print if nothing lacks. */
+  /** The text to print if nothing is missing. */
   readonly ok: string;
 }
 
@@ -121,7 +121,7 @@ function checks(environment: string, password: boolean, settings: Settings | nul
     {
       check: `environment ${approval}`,
       path: `environments/${approval}`,
-      // GitHub lets such a job pass at once; so it does in a private repository whose plan has no reviewers.
+      // Without reviewers, GitHub lets the job pass at once. Some plans have none for private repositories.
       lacks: answer =>
         answer === null
           ? 'is missing: GitHub makes one without reviewers at the first deploy, and then every merge deploys at once'
@@ -191,7 +191,7 @@ const commands = (environment: string): readonly Command[] => [
   },
 ];
 
-/** All of it, for a person who begins. */
+/** Returns the instructions that set up GitHub from scratch, as lines. */
 export const gitHubSteps = (environment: string): string[] => [
   'On GitHub, once, for the workflows (with gh, in a clone):',
   ...commands(environment).map(({ text }) => `  ${text}`),

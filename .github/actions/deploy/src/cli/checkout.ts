@@ -25,7 +25,7 @@ const here = (check: string, level: Level, seen: string, mend: string): Checked 
 
 const COMPILES = 'cluster.yaml compiles to generated/';
 const KEY = 'private key';
-/** Without these there is nothing to reach machines by. */
+/** If one of these checks fails, no machine can be reached. */
 export const NEEDED: ReadonlySet<string> = new Set([COMPILES, KEY]);
 
 /** Runs the checks that need no machine. */

@@ -7,7 +7,7 @@ import { KNOWN_HOSTS } from '../repository/known-hosts-file.ts';
 import { checkFolderName, clusterNamed, namesOf, repositoryClusters } from '../repository/repository-clusters.ts';
 import type { CommandDefinition } from './command.ts';
 
-/** Options that make sense for a single cluster only: the JSON of several would not be JSON, and no log ends. */
+/** Options for a single cluster only. For example, several JSON texts are not JSON, and `--follow` never ends. */
 const FOR_ONE: ReadonlySet<string> = new Set(['json', 'hosts', 'service', 'follow']);
 
 /** The default of an option that names files of the cluster → the same files of another cluster. */
@@ -44,7 +44,7 @@ export async function runForClusters(
   const runs = { all: null as readonly Files[] | null, begun: 0, stopped: false };
   const stop = (): void => {
     runs.stopped = true;
-    // The run that ends itself in order has a listener too.
+    // A run that shuts down cleanly has its own listener. Without one, exit now.
     if (process.listenerCount('SIGINT') === 1) process.exit(130);
   };
   program.hook('preAction', (_, command) => {
@@ -87,7 +87,7 @@ function chosenClusters(command: Command, clusters: CommandDefinition['clusters'
     return [filesOf(top, clusters === 'new' ? existingOrNew(name, all, top) : clusterNamed(name, all))];
   const own = all.filter(({ folder }) => here !== null && folder === here.folder);
   const meant = own.length > 0 ? own : all;
-  // The only cluster is not the one to write over when another one is imported.
+  // An import must not overwrite the only cluster just because it is the only one.
   if (clusters === 'new' && own.length === 0 && all.length < 2) return [];
   const one = typed.find(option => FOR_ONE.has(option.attributeName()));
   if (meant.length > 1 && (one !== undefined || clusters !== 'each'))
@@ -99,7 +99,7 @@ function chosenClusters(command: Command, clusters: CommandDefinition['clusters'
   return meant.map(cluster => filesOf(top, cluster));
 }
 
-/** `npm run` starts programs in the top folder, and says where it was started itself. */
+/** `npm run` starts programs in the top folder, and passes the person's own folder in INIT_CWD. */
 function whereYouAre(): string {
   const { npm_lifecycle_event: script, INIT_CWD: started } = process.env;
   return script === undefined || started === undefined ? process.cwd() : started;

@@ -4,7 +4,7 @@ import { DeployError } from '../error.ts';
 const QUERY_PORT = 9030;
 
 /**
- * Reads `ADDRESS` or `ADDRESS:QUERY_PORT`. An IPv6 address has brackets in front of a port.
+ * Reads `ADDRESS` or `ADDRESS:QUERY_PORT`. An IPv6 address needs brackets if a port follows.
  * @throws DeployError E_ADDRESS
  */
 export function feAddress(given: string): { readonly host: string; readonly query_port: number } {

@@ -9,7 +9,7 @@ import { execOnce } from '../ssh/reach.ts';
 import type { SeenKey } from './add-host-keys.ts';
 import { ownKeys } from './own-keys.ts';
 
-/** A machine that is off must not keep a person waiting who only wants to begin. */
+/** Short, so that a machine that is off does not hold up the first setup. */
 export const LOOK_SECONDS = 8;
 
 interface OwnSsh {
@@ -30,7 +30,7 @@ export interface FirstLook {
  * @param host as the person calls it, because that file knows a machine by its alias and not by its address
  */
 export async function ownSsh(host: string): Promise<OwnSsh> {
-  // It only prints the settings.
+  // `ssh -G` only prints the settings, and connects to nothing.
   const settings = (await $({ nothrow: true, quiet: true })`ssh -G -- ${host}`).stdout;
   return {
     hostname: /^hostname (\S+)$/m.exec(settings)?.[1] ?? host,
@@ -61,7 +61,7 @@ export async function firstLook(keys: readonly SeenKey[], users: readonly string
   return { user: null, machines: new Map() };
 }
 
-/** @returns what the machine says; '' if it lets nobody in */
+/** @returns the output of the probe; '' if the login or the command fails */
 async function lookAtOne({ host, port, key }: SeenKey, user: string, credentials: Credentials): Promise<string> {
   const access = { address: host, host, port, user, sudo: false, bastion: null, host_key: pinOf(key) };
   try {

@@ -23,11 +23,11 @@ export interface FollowOptions extends SiteOptions {
   readonly grep?: string;
 }
 
-/** Lines from before, so that nobody looks at an empty screen. */
+/** Earlier lines to print first, so that the screen is not empty. */
 const BEFORE = 10;
 const PAUSE_MS = 2000;
 
-/** A machine that does not answer now may do so later; one that refuses this person will go on refusing. */
+/** Errors that are worth a retry. A refused login is not among them. */
 const MAY_PASS = /^E_(UNREACHABLE|CONNECTION_LOST|CONNECTION_REFUSED_EARLY|SSH_TIMEOUT|SSH_CHANNEL)$/;
 
 /** A log on a machine. */
@@ -56,7 +56,7 @@ export async function followLogs(options: FollowOptions): Promise<number> {
   setMaxListeners(0, ended.signal);
   const stop = () => ended.abort();
   process.once('SIGINT', stop).once('SIGTERM', stop);
-  // Its reader has seen enough (`| head`).
+  // The reader has closed the pipe (`| head`).
   process.stdout.once('close', stop);
   const redacted = redactor(
     options.address === undefined ? maskedValues(await readDesired(options.generated), process.env) : [],
@@ -117,10 +117,10 @@ interface Reading {
   readonly keep: (line: string) => string | null;
 }
 
-/** As `docker logs --timestamps` begins each line. */
+/** A line of `docker logs --timestamps`: the time, then the text. */
 const TIMED = /^(\d{4}-\d\d-\d\dT[\d:.]+Z) ?(.*)$/s;
 
-/** How many lines are known again when Docker repeats them. */
+/** How many timestamps are kept, to drop the lines that Docker repeats after a reconnect. */
 const KNOWN = 20_000;
 
 /** @returns whether the log could be read */
@@ -173,7 +173,7 @@ async function follow(source: Source, { reach, signal, label, keep }: Reading): 
   }
 }
 
-/** A machine that hangs does not keep this program. */
+/** Resolves shortly after the signal, so that a machine that hangs cannot keep this program running. */
 const aborted = (signal: AbortSignal): Promise<void> =>
   new Promise(done => {
     if (signal.aborted) done();

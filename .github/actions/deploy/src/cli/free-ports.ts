@@ -10,12 +10,12 @@ interface Wanted {
 }
 
 /**
- * The next free port above each taken one: BE ports per host, FE ports for all FEs alike.
+ * Picks the next free port above each taken one: BE ports per host, FE ports for all FEs alike.
  * @throws DeployError E_FE_PORT_TAKEN, E_NO_FREE_PORT
  */
 export function freePorts(cluster: ClusterJson, fresh: readonly Occupied[]): Wanted {
   const carriers = fresh.filter(({ host }) => host.fe !== null);
-  // One deployed FE holds its ports, and all FEs share them: then nothing can move.
+  // All FEs share their ports, so none can move once one FE is deployed.
   const fixed = carriers.length < cluster.hosts.filter(host => host.fe !== null).length;
   const used = new Set(cluster.hosts.flatMap(host => host.be.flatMap(portsOf)));
   const others = new Set(cluster.hosts.flatMap(host => portsOf(host.fe)));
@@ -47,7 +47,7 @@ export function freePorts(cluster: ClusterJson, fresh: readonly Occupied[]): Wan
   return { fe, be };
 }
 
-/** Also those that only a conf file names. */
+/** Returns all ports of a service, including those that only its conf file names. */
 const portsOf = (service: BeService | FeService | null): number[] =>
   service === null ? [] : Object.values(openedPorts(service));
 

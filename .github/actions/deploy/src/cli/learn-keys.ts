@@ -29,7 +29,7 @@ export async function learnKeys<P extends Place>(
 ): Promise<Learnt> {
   const shown = await Promise.all(asked.map(place => shownBy(place, fetch)));
   const keys = shown.flatMap(one => ('key' in one ? [one] : []));
-  // In a script, only the project's own list counts.
+  // Scripts ignore ~/.ssh/known_hosts: only the project's file counts there.
   const own = !yes && canAsk() ? await ownKnownHosts('') : [];
   const judged = keys.map(one => ({ ...one, known: knownAs(own, one) }));
   for (const { host, port, key, known } of judged)
@@ -54,7 +54,7 @@ async function confirmed(keys: readonly SeenKey[]): Promise<Learnt['said']> {
   return answer?.toLowerCase() === 'yes' ? 'yes' : 'refused';
 }
 
-/** Shows the fingerprints of the machine's own keys of these types. */
+/** Returns the shell commands that print the fingerprints of these key types on the machine itself. */
 function onMachine(keys: readonly { readonly key: HostKey }[]): string {
   const kinds = new Set(keys.map(({ key }) => /ed25519|ecdsa|rsa/.exec(key.type)?.[0] ?? '*'));
   return [...kinds].map(kind => `ssh-keygen -lf /etc/ssh/ssh_host_${kind}_key.pub`).join('; ');

@@ -5,7 +5,7 @@ import { StringDecoder } from 'node:string_decoder';
 const LONGEST = 64_000;
 
 /**
- * A stream for the output of a program elsewhere, which hands over whole lines.
+ * A stream that splits the output of a remote program into lines.
  * @param take returns a promise while the reader of the lines is slower than the program
  */
 export class Lines extends Writable {
@@ -36,10 +36,10 @@ async function all(lines: readonly string[], take: (line: string) => void | Prom
   }
 }
 
-/** Fulfilled when the reader has caught up, for all who write to that stream. */
+/** One promise for each full stream, shared by all writers. It resolves when the stream has drained. */
 const catchingUp = new Map<NodeJS.WriteStream, Promise<void>>();
 
-/** Writes, and waits where the reader is slower. Nobody waits for one who has seen enough (`| head`). */
+/** Writes, and returns a promise if the stream is full. A closed pipe (`| head`) also ends the wait. */
 export function written(to: NodeJS.WriteStream, text: string): void | Promise<void> {
   if (to.write(text)) return undefined;
   const there = catchingUp.get(to);

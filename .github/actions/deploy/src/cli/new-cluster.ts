@@ -48,7 +48,7 @@ export async function newCluster(options: NewClusterOptions, folder: string): Pr
   if (!canAsk() || (sshUser !== undefined && data !== undefined))
     return { cluster: { ...common, ...access(sshUser ?? 'root'), ...folderOf(data ?? DATA) }, hostKeys: [] };
   const ssh = await ownSsh(typed[0] ?? '');
-  // Without a line for the machine, `ssh` takes the person's own name.
+  // If ~/.ssh/config names no user for the machine, `ssh -G` prints the local user name.
   const likely = ssh.user === userInfo().username ? 'root' : ssh.user;
   const hostKeys = await keysOf(hosts, ssh.port);
   let seen = await firstLook(hostKeys, sshUser === undefined ? [...new Set(['root', ssh.user])] : [sshUser]);
@@ -62,7 +62,7 @@ export async function newCluster(options: NewClusterOptions, folder: string): Pr
   };
 }
 
-/** Letters, digits and hyphens, as the name stands in container labels. */
+/** Keeps letters, digits and hyphens, because the name goes into container labels. */
 const nameFrom = (folder: string): string =>
   basename(resolve(folder))
     .toLowerCase()
@@ -83,7 +83,7 @@ async function proposed(question: string, option: string, proposal: string): Pro
   return (await ask(`${question} [${proposal}]: `, option)) || proposal;
 }
 
-/** A person may type names, and is asked again for what is no address. */
+/** Resolves host names that the person types, and asks again if one has no address. */
 async function addresses(given: string | undefined): Promise<{ readonly typed: string[]; readonly hosts: string[] }> {
   if (given !== undefined) return { typed: listedIn(given), hosts: listedIn(given).map(one => shortIpv6(one) ?? one) };
   for (;;) {
@@ -165,12 +165,12 @@ function tellDisk(folder: string, disks: readonly Disk[]): void {
   say(`Data goes to ${folder}, on ${where}, with ${gb(own.free)} free.${other}`);
 }
 
-/** Bytes of a disk that is worth a thought. */
+/** Disks with less free space are not proposed, except the root disk. */
 const SMALLEST = 20e9;
 
 interface Disk {
   readonly mount: string;
-  /** On the machine that has least. */
+  /** Free bytes on the machine that has the fewest. */
   readonly free: number;
 }
 

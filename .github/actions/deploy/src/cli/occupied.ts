@@ -17,7 +17,7 @@ export interface Deployed {
   readonly problems: readonly Problem[];
 }
 
-/** Listening sockets as the kernel lists them: no program is needed for that. */
+/** Reads the sockets from /proc, so that the machine needs neither `ss` nor `netstat`. */
 const LISTENING = 'cat /proc/net/tcp /proc/net/tcp6 2>/dev/null; true';
 
 /** Asks a machine which ports are taken there. */

@@ -11,7 +11,7 @@ import { agentKey, FileKey, isUsable } from '../ssh/own-key.ts';
 import { needsPassphrase, publicHalf, readPrivateKey } from '../ssh/private-key.ts';
 import { askHidden, canAsk } from './ask.ts';
 
-/** As ssh-keygen names them. */
+/** The default file names of ssh-keygen. */
 const DEFAULTS = ['id_ed25519', 'id_ecdsa', 'id_rsa'];
 
 let last: { readonly identity: string | undefined; readonly keys: Promise<Keyring> } | null = null;
@@ -101,7 +101,7 @@ function publicLine(text: string): Buffer | null {
   return typeOf(blob) === type && type !== '' ? blob : null;
 }
 
-/** `ssh` also uses the certificate beside a key, and security keys. */
+/** Names the certificates and security keys beside these files, which `ssh` would use and this program cannot. */
 function others(paths: readonly string[]): string[] {
   const names = paths.flatMap(path => [
     [`${path}-cert.pub`, 'certificate'],
@@ -122,7 +122,7 @@ const noKey = (message: string): DeployError =>
     hint: `Load a key with \`ssh-add FILE\`, or choose one with \`--identity FILE\`. ${CONFIG_NOT_READ}`,
   });
 
-/** A key that was chosen must open, so its passphrase is asked for at once. @throws DeployError E_KEY_FORMAT */
+/** Asks for the passphrase at once, because an explicitly chosen key has to work. @throws DeployError E_KEY_FORMAT */
 async function opened(text: string, source: string): Promise<FileKey> {
   const key = new FileKey(source, text, null, () => passphraseOf(text, source));
   if (key.state === 'locked') await key.unlock();

@@ -14,7 +14,7 @@ export async function ownKnownHosts(file: string): Promise<KnownHosts> {
   return [...(await readKnownHosts(file)), ...own.split('\n').flatMap(usable)];
 }
 
-/** OpenSSH leaves out lines that it cannot read, and knows certificate authorities, which vouch for no single key. */
+/** Skips broken lines, as OpenSSH does, and lines of certificate authorities, which name no host key. */
 function usable(line: string): KnownHosts {
   try {
     return parseKnownHosts(line);

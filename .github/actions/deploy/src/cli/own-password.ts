@@ -17,7 +17,7 @@ export type Try = (password: string | null) => Promise<Verdict>;
 
 const TRIES = 3;
 
-/** By compiled folder: a person types a password once. */
+/** Passwords by compiled folder, so that a person types each only once. */
 const typed = new Map<string, string>();
 
 type Options = Pick<SiteOptions, 'generated' | 'knownHosts' | 'identity'>;
@@ -33,14 +33,14 @@ export async function ownPassword(mode: Verb, options: Options, attempt?: Try): 
   const { user = ROOT, password_env: variable } = cluster;
   if (variable === null || secretValue(process.env[variable]) !== '') return null;
   const verdictOn = attempt ?? (password => tried(password, cluster, options));
-  // It may be the first one.
+  // The user may have no password yet.
   if (VERBS[mode].setsPassword && (await verdictOn(null)) === 'right') return null;
   const question = `StarRocks password of ${user} on ${cluster.cluster}`;
   for (let left = TRIES; left > 0; left -= 1) {
     const password = await askHidden(`${question}: `, variable);
     if (!password) return null;
     const verdict = await verdictOn(password);
-    // A deploy gives the user this password, so a slip would lock everybody out.
+    // A deploy gives the user this password, so a typo would lock everybody out.
     const sets = VERBS[mode].kind === 'change' && (verdict === 'new' || verdict === 'unknown');
     if (verdict === 'wrong') process.stderr.write('StarRocks does not take this password.\n');
     else if (sets && (await askHidden('The cluster does not know it yet. Type it again: ', variable)) !== password)

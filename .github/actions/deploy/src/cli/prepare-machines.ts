@@ -8,16 +8,16 @@ import type { Examination, ExaminedMachine, Examiner } from '../run/examine.ts';
 import { askYesNo, canAsk } from './ask.ts';
 import { say } from './say.ts';
 
-/** Returns what machines lack and may be given; nothing where another run works on a machine. */
+/** Returns the problems that `doctor --fix` can fix. Skips machines that another run has locked. */
 export const lackingIn = ({ machines }: Examination): Lacking[] =>
   machines.flatMap(({ host, machine, found }) => (machine.lock === null ? lackingOn(host.address, found) : []));
 
 type Preparer = Pick<Examiner, 'look' | 'make'>;
 
 /**
- * Lists what machines lack, and gives it to them after one question.
+ * Lists the fixes that the machines need, asks once, and applies them.
  * @param yes the person has agreed already
- * @returns what is there afterwards; null if nothing was changed
+ * @returns a new examination of the machines; null if nothing was changed
  */
 export async function prepareMachines(
   examiner: Preparer,
@@ -43,7 +43,7 @@ export async function prepareMachines(
 const key = (host: string, check: string): string => `${host} ${check}`;
 
 /**
- * @param of.failures gets the machines by what failed there
+ * @param of.failures collects the addresses of the machines by error text
  * @returns the keys of what was done
  */
 async function prepareOne(

@@ -33,12 +33,12 @@ export async function lastReportInTerminal(
   for (;;) {
     const { shown, given: isGiven } = await consent(mode, options, hooks);
     if (!isGiven) {
-      // It was shown as text already.
+      // The plan was already printed as text.
       if (options.json === true) printReport(shown, options);
       return shown;
     }
     const report = await reportInTerminal(mode, options, approvalOf(shown));
-    // More became necessary than the plan could show: that is shown, and asked, as well.
+    // The run needs steps that the plan did not show, so show the new plan and ask again.
     const more = shown !== null && report.problems.some(({ code }) => code === 'E_NOT_APPROVED');
     if (!more || options.json !== true) printReport(report, options);
     if (!more) {
@@ -61,7 +61,7 @@ async function withReason(mode: Verb, options: TerminalOptions): Promise<Termina
   return typed ? { ...options, reason: typed } : options;
 }
 
-/** A file or another program gets everything, because nobody could ask for the rest later. */
+/** A terminal gets one screen. A file or a pipe gets all details, because it cannot ask for more. */
 const text = (report: RunReport, { details, wide }: TerminalOptions): string =>
   process.stdout.isTTY && details !== true && wide !== true
     ? screen(report, colourOfTerminal())
@@ -80,11 +80,11 @@ type Consent =
 async function consent(mode: Verb, options: TerminalOptions, { plan }: RunHooks): Promise<Consent> {
   if (VERBS[mode].question === undefined || options.dryRun === true || options.yes === true || !canAsk())
     return { given: true, shown: null };
-  // A missing reason is no news for after the question.
+  // Fail for a missing reason now, and not after the person has agreed.
   reasonOf(await inputOf(mode, options), process.env);
   const shown = await (plan?.(options) ?? reportInTerminal(mode, { ...options, dryRun: true }));
   const refused = isPlanRefused(shown);
-  // Where nothing is to be done now, the run itself proves that all else is as declared.
+  // With nothing to do, no question is needed: the run only verifies the cluster.
   if (!refused && shown.waves.length === 0 && !hasChanges(shown)) return { given: true, shown };
   (options.json === true ? process.stderr : process.stdout).write(text(shown, options));
   if (refused) return { given: false, shown };

@@ -15,7 +15,7 @@ import { ownKeys } from './own-keys.ts';
 import { ownKnownHosts } from './own-known-hosts.ts';
 import { withPassword } from './starrocks-login.ts';
 
-/** As commander parses them. */
+/** The options that say how to reach a cluster, with or without a cluster.yaml. */
 export interface SiteOptions {
   readonly generated: string;
   readonly knownHosts: string;
@@ -67,7 +67,7 @@ export async function machinesOf(options: SiteOptions): Promise<readonly SiteMac
     }));
 }
 
-/** The person's own way to machines, with the host keys that vouch for them. */
+/** Returns a pool of SSH connections with the keys of the person at the terminal. */
 export async function ownReach(options: KeyOptions, limitSeconds = LOGIN_S): Promise<Reach> {
   return new Reach({
     credentials: await ownKeys(options.identity),
@@ -78,11 +78,11 @@ export async function ownReach(options: KeyOptions, limitSeconds = LOGIN_S): Pro
   });
 }
 
-/** For its own cluster, only the committed file counts, as in a deploy. */
+/** A declared cluster trusts only the project's file, as in a deploy. With `--address`, ~/.ssh counts too. */
 export const hostKeys = ({ address, knownHosts }: KeyOptions): Promise<KnownHosts> =>
   address === undefined ? readKnownHosts(knownHosts) : ownKnownHosts(knownHosts);
 
-/** StarRocks is reached through the SSH server of its own machine. */
+/** Reaches each FE through the SSH server of its machine. */
 export function feWays({ hosts, fe_ports }: ClusterJson, reach: Reach): FeWays {
   const frontends = new Map(
     hosts.flatMap(({ address, ssh, fe, maintenance }) =>

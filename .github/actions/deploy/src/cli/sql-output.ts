@@ -73,7 +73,7 @@ async function taken(rows: Rows, signal: AbortSignal | undefined): Promise<Row[]
 
 const print = async (text: string): Promise<void> => written(process.stdout, text);
 
-/** An error as StarRocks says it, or as every command says its own. @throws any other error, because that is a bug */
+/** Returns the text of an error of StarRocks or of a DeployError. @throws any other error, because that is a bug */
 export function said(error: unknown): string {
   if (error instanceof StatementError) return `${error.message.trimEnd().split('\n').map(visibleLine).join('\n')}\n`;
   if (error instanceof DeployError) return `${problemText(error.problem)}\n`;

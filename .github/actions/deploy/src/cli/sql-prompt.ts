@@ -8,7 +8,7 @@ const HELP = `End statements with ; or, to see each column on a line of its own,
 Ctrl-C cancels a statement, Ctrl-D leaves, and arrow up brings statements back.
 `;
 
-/** Statements that can be brought back. */
+/** How many statements the arrow keys can recall. */
 const HISTORY = 1000;
 
 /** Lets a person type statements until Ctrl-D. @returns the exit code */
@@ -40,7 +40,7 @@ export function prompt(session: LeaderSession, name: string): Promise<number> {
         let cancelling: Promise<void> | undefined;
         running = cancelled;
         const done = runStatement(session, statement, 'table', cancelled.signal).catch(error => {
-          // A statement that StarRocks does not end costs its session.
+          // If StarRocks does not cancel the statement, the session is closed, which throws.
           const isCut = cancelled.signal.aborted && error instanceof DeployError;
           process.stdout.write(isCut ? 'Cancelled.\n' : said(error));
         });
@@ -48,7 +48,7 @@ export function prompt(session: LeaderSession, name: string): Promise<number> {
           cancelling = session.cancel(done);
         });
         await done;
-        // Otherwise it could hit the next statement.
+        // Wait for the cancellation, or it could hit the next statement.
         await cancelling;
         running = null;
         if (cancelled.signal.aborted) break;
@@ -64,7 +64,7 @@ export function prompt(session: LeaderSession, name: string): Promise<number> {
     if (running !== null) return running.abort();
     typed = '';
     memory.join();
-    // Only so the line is left where it is, as in a shell.
+    // Reset the input but leave its text on the screen, as a shell does. readline has no call for that.
     Object.assign(reader, { line: '', cursor: 0 });
     ready();
   });
@@ -79,7 +79,7 @@ export function prompt(session: LeaderSession, name: string): Promise<number> {
   });
 }
 
-/** Brings back whole statements, and not their lines. */
+/** Makes the arrow keys recall whole statements instead of single lines. */
 class Memory {
   #lines: string[] = [];
   #statements: string[] = [];
@@ -94,7 +94,7 @@ class Memory {
     });
   }
 
-  /** The lines since the last time are one statement. */
+  /** Joins the lines that were typed since the last call into one entry. */
   join(): void {
     // In one line, a comment would reach to the end of the statement, and a body would lose its lines.
     const isOne = !this.#lines.some(line => /--|#|\$\$/.test(line));

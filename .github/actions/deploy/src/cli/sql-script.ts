@@ -3,7 +3,7 @@ import { lineAt } from '#compiler/source/span.ts';
 import { DeployError } from '../error.ts';
 import { openPart, splitStatements, type TypedStatement } from '../starrocks/split-statements.ts';
 
-/** Stands where a decoder met bytes that are no character. */
+/** The replacement character, which a decoder writes for invalid bytes. */
 const LOST = '\ufffd';
 
 /**

@@ -10,7 +10,7 @@ import { ownKeys } from './own-keys.ts';
 import { newPassword, ownPassword } from './own-password.ts';
 import { hostsOf } from './site.ts';
 
-/** As commander parses them. */
+/** The options of all verbs, as commander parses them. */
 export interface TerminalOptions {
   readonly generated: string;
   readonly cluster: string;
@@ -33,13 +33,13 @@ export interface TerminalOptions {
   readonly yes?: boolean;
   /** Name of the environment variable with root's new password. */
   readonly newPasswordEnv?: string;
-  /** `restore`: what comes back, and the name of the backup. */
+  /** `restore`: what to restore, and the name of the backup. */
   readonly what?: string;
   readonly from?: string;
   readonly task?: VerbInput['task'];
-  /** `backup` and `restore`: only these. */
+  /** `backup` and `restore`: only these databases. */
   readonly databases?: string;
-  /** `backup`: prove the newest one, and make none. */
+  /** `backup`: test a restore of the newest backup, and make no new one. */
   readonly prove?: boolean;
 }
 
@@ -105,7 +105,7 @@ function progressView(colour: Colour): ProgressView {
   const { stderr } = process;
   const write = (text: string) => void stderr.write(text);
   if (!stderr.isTTY) return plainProgress({ write });
-  // A terminal that does not know its size says 0.
+  // A terminal of unknown size reports 0.
   const size = () => ({ columns: stderr.columns || 80, rows: stderr.rows || 24 });
   return liveProgress({ write, size, now: () => performance.now(), colour });
 }

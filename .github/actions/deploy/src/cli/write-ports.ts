@@ -16,7 +16,7 @@ interface Written {
 }
 
 /**
- * The cluster file with these ports. It is compiled before anybody calls it written.
+ * Returns the cluster file with these ports, after compiling it to check that the edit worked.
  * @param before what the file compiles to now
  * @param conf returns the lines of its conf files
  * @throws DeployError E_NOT_WRITTEN
@@ -40,7 +40,7 @@ export function withPorts(text: string, wanted: WantedPorts, before: ClusterJson
   });
 }
 
-/** Why the file says something else than it should; undefined when it says that. */
+/** Returns the first port that the edited file gets wrong, as a sentence; undefined if all are right. */
 function difference(before: ClusterJson, after: ClusterJson, { fe, be }: WantedPorts): string | undefined {
   const ports = { ...after.fe_ports };
   for (const [name, port] of Object.entries(fe))
@@ -68,7 +68,7 @@ export const lines = ({ fe, be }: WantedPorts): string[] => [
   ),
 ];
 
-/** @returns what to say */
+/** Writes the ports into the cluster file. @returns the lines to print */
 export async function writePorts(
   { cluster: file, generated }: { readonly cluster: string; readonly generated: string },
   wanted: WantedPorts,

@@ -6,7 +6,7 @@ import { otherCluster } from '../world/strangers.ts';
 import { machinesOf, type World } from '../world/world.ts';
 import { type Condition, judge, problemsOf } from './condition.ts';
 
-/** All else that a machine of another cluster shows is about that one. */
+/** If a machine belongs to another cluster, all its other problems are about that cluster. */
 export const OURS: Condition = {
   ...{ name: 'belongs to no other cluster', on: 'all', before: 'anything', refuses: 'E_OTHER_CLUSTER', asks: null },
   wrong: ({ host, machine, fleet: { desired } }) => {
@@ -15,7 +15,7 @@ export const OURS: Condition = {
     return of !== null && `${host.address} belongs to ${of}, not to ${desired.cluster}.`;
   },
   why: 'A deploy touches no machine of another cluster.',
-  // It proposes nothing that could harm the other one.
+  // The advice must not harm the other cluster.
   fix: ({ host, machine, fleet: { desired } }) => {
     const name = otherCluster(machine, desired)?.cluster;
     const otherwise =
@@ -39,7 +39,7 @@ export function machinesOfOthers(desired: ClusterJson, { hosts }: World): Proble
 export const ROOT: Condition = {
   ...{ name: 'root, or sudo without a password', on: 'nodes', before: 'anything', refuses: 'E_NOT_ROOT' },
   asks: { sudo: 'may_sudo' },
-  // Anybody will do who has the rights, such as the owner of a sandbox.
+  // Any user with enough rights passes, such as the owner of a sandbox.
   wrong: ({ host, machine }) => lacksRoot(host, machine) && `${host.ssh.user} is not root on ${host.address}.`,
   why: 'Root owns the files and processes of containers, and the group docker is not enough to see them.',
   fix: ({ host, answer }) => ({

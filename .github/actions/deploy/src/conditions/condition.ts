@@ -16,7 +16,7 @@ export interface Examined {
   readonly machine: HostWorld;
   /** The cluster, with all machines that answered. */
   readonly fleet: Pick<View, 'desired' | 'machines'>;
-  /** Answers to questions that a normal observation does not ask; absent if nobody asked them. */
+  /** Answers to the probes that a normal observation does not run; absent if they were not run. */
   readonly answer?: Answer;
   /** The compiled files of the machine by path. */
   readonly files?: ReadonlyMap<string, Buffer>;
@@ -35,22 +35,23 @@ export type Task = (typeof TASKS)[number];
 
 type Code = Problem['code'] | null;
 
-/** Something that must be true of a machine. Everybody who judges machines reads it here. */
+/** Something that must be true of a machine. `doctor`, the planner, the preflight check and `diagnose` all read it. */
 export interface Condition {
   /** The name of the check in `doctor --json`, which never changes. */
   readonly name: string;
-  /** The machines where it matters; `named`: in clusters that call them by names. */
+  /** The machines to which it applies; `named`: those that cluster.yaml calls by a host name. */
   readonly on: 'all' | 'nodes' | 'fe' | 'be' | 'named';
-  /** The smallest task that needs it; null if a deploy does not look at it, and `doctor` alone tells of it. */
+  /** The smallest task that needs the condition; null if only `doctor` checks it. */
   readonly before: Task | null;
   /** The code with which a deploy refuses; null if it only warns. */
   readonly refuses: Code | ((examined: Examined) => Code);
   /**
-   * Shell commands that print facts about the machine, by the fact's name. They see the functions of probe.sh, the address
-   * as `$1`, `deploy_dir` as `$2`, and the names of the cluster's machines as `$3`, '' if these have addresses. null if a normal observation shows all that `wrong` needs.
+   * Shell commands that print facts about the machine, by the fact's name; null if a normal observation shows all that
+   * `wrong` needs. They can use the functions of probe.sh, the address as `$1`, `deploy_dir` as `$2`, and the host
+   * names of the cluster as `$3` ('' if it uses addresses).
    */
   readonly asks: Readonly<Record<string, string>> | null;
-  /** The same for facts that only the fix reads. It copes without them. */
+  /** Like `asks`, for facts that only the fix reads. The fix must also work without them. */
   readonly fixAsks?: Readonly<Record<string, string>>;
   /** Returns one sentence that names the machine by its address, false if all is well, or null if that is unknown. */
   readonly wrong: (examined: Examined) => string | false | null;
@@ -59,7 +60,7 @@ export interface Condition {
   readonly fix: Fix | ((examined: Examined) => Fix);
 }
 
-/** A condition that depends on facts which only its own commands tell. Without one of them, nothing is known. */
+/** Builds a condition on the facts that its own commands print. If a fact is missing, the result is unknown. */
 export const asking = <Fact extends string>(
   condition: Omit<Condition, 'asks' | 'wrong'> & {
     readonly asks: Readonly<Record<Fact, string>>;
@@ -75,7 +76,7 @@ export const asking = <Fact extends string>(
   },
 });
 
-/** Judges a fact that must be a number. */
+/** Returns a check of a numeric fact. Its result is unknown if the fact is no whole number. */
 export const count =
   <Fact extends string>(fact: Fact, wrong: (value: number, examined: Examined) => string | false) =>
   (facts: Readonly<Record<Fact, string>>, examined: Examined): string | false | null =>
@@ -87,7 +88,7 @@ export const needs = (task: Task, { before }: Condition): boolean =>
 /** `fail`: a deploy that needs the condition is refused. `warn`: it goes on, and says so. */
 export type Level = 'ok' | 'warn' | 'fail' | 'unknown';
 
-/** A condition on one machine, in the words that every reader gets. */
+/** The result of one condition on one machine, worded the same for every command. */
 export interface Found extends Fix {
   readonly name: string;
   readonly level: Level;
@@ -114,7 +115,7 @@ export function judge(condition: Condition, examined: Examined): Found | null {
   return { name, level, code, says: `${wrong} ${why}`, ...fixOf(condition, examined) };
 }
 
-/** Returns what a deploy refuses. */
+/** Returns a problem for each result that makes a deploy refuse. */
 export const problemsOf = (host: string, found: readonly Found[]): Problem[] =>
   found.flatMap(one =>
     one.code === null ? [] : [{ code: one.code, host, step: 'plan', message: one.says, hint: fixText(one) }],

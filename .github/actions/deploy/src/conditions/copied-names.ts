@@ -4,12 +4,12 @@ import { asking, type Examined } from './condition.ts';
 import { type Change, run } from './fix.ts';
 import { KNOWN_NAMES, knownNames } from './names.ts';
 
-/** A running container whose copy of /etc/hosts leads to other addresses than the machine finds. */
+/** A running container whose copy of /etc/hosts has other addresses than the machine resolves. */
 interface OldCopy {
   readonly container: string;
-  /** Of the copy, on the machine. */
+  /** Path of the copy on the machine. */
   readonly path: string;
-  /** With the addresses that the machine finds. */
+  /** The outdated names, each with the address that the machine resolves. */
   readonly names: readonly { readonly name: string; readonly address: string }[];
 }
 
@@ -48,7 +48,7 @@ const renew = ({ path, names }: OldCopy): Change =>
 
 export const COPIED_NAMES = asking({
   ...{ name: 'names in running containers', on: 'named', before: 'change' },
-  // A new machine cannot join. Otherwise the deploy may be the one that brings a node back.
+  // Refuses only if a new machine could not join. Otherwise this deploy may be the one that brings a node back.
   refuses: examined =>
     oldNames(examined).some(name => examined.fleet.machines.get(name)?.containers.length === 0) ? 'E_NAMES' : null,
   asks: { ...KNOWN_NAMES, copied_names: 'copied_names "$3"' },

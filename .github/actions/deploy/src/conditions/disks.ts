@@ -18,7 +18,9 @@ export const gb = (bytes: number): string => `${(bytes / 1e9).toFixed(1)} GB`;
 const foldersOf = (host: CompiledHost, use: 'meta' | 'storage'): string[] =>
   servicesOf(host).flatMap(({ folders }) => folders.filter(folder => folder.use === use).map(folder => folder.host));
 
-/** Names a disk with such folders that has less space; null if none of them was observed. */
+/**
+ * Describes a disk of these folders with less than `floor` bytes free; false if none has, null if none was observed.
+ */
 export function fullDisk(examined: Examined, use: 'meta' | 'storage', floor: number): string | false | null {
   const { host, machine } = examined;
   const disks = machine.disks.filter(({ path }) => foldersOf(host, use).includes(path));
@@ -27,7 +29,7 @@ export function fullDisk(examined: Examined, use: 'meta' | 'storage', floor: num
   return full !== undefined && `The disk of ${full.path} on ${host.address} has ${gb(full.free)} free.`;
 }
 
-/** Folders where a deploy cannot write. One below another says nothing new. */
+/** Lists the folders that a deploy cannot write, without those below another listed one. */
 const closed = ({ machine: { disks } }: Examined, access: Disk['access']): string =>
   disks
     .flatMap(disk => (disk.access === access ? [disk.path] : []))
@@ -66,11 +68,11 @@ export const STORAGE: Condition = {
   },
 };
 
-/** The disk besides that of the system which has most room, with its free bytes. */
+/** Returns the disk with the most free space, except the root disk, and its free bytes. */
 const largest = (printed: string): readonly [mount: string, free: number] =>
   [...dataDisks(printed)].filter(([mount]) => mount !== '/').toSorted(([, a], [, b]) => b - a)[0] ?? ['/', 0];
 
-/** Folders that had data are left out: the planner knows whether the cluster can do without that data. */
+/** Whether the folder once had data. The planner decides about these: it knows whether the cluster needs that data. */
 function hadData({ host, machine }: Examined, path: string): boolean {
   return servicesOf(host).some(({ name, folders }) => {
     const data = name === 'starrocks-fe' ? undefined : machine.be[name];

@@ -17,7 +17,7 @@ function repairDocker(examined: Examined): Fix {
   if (docker.known) return updateCompose(examined);
   if (docker.fix !== undefined) return { todo: docker.fix.replace(/\.$/, ''), command: '' };
   if (docker.reason.includes('Compose plugin')) return updateCompose(examined);
-  // Docker would take the command from podman, which may run other containers.
+  // Installing Docker would replace podman's `docker` command, and podman may run other containers.
   const isFree = /not installed/.test(docker.reason) && !/podman/.test(docker.reason);
   if (!isFree && !/podman/.test(docker.reason)) return safeFix('Start Docker, also at each boot', [START_DOCKER]);
   const { from, changes } = isFree ? installDocker(examined) : { from: '', changes: [] };
@@ -26,7 +26,7 @@ function repairDocker(examined: Examined): Fix {
   return safeFix(`Install Docker Engine and the Compose plugin (v2)${how}`, [...outlive, ...changes]);
 }
 
-/** Only for a Docker without settings of its own: a program cannot know what those are for. */
+/** Only for a machine without a daemon.json: this program cannot know what existing settings are for. */
 const LIVE_RESTORE: readonly Change[] = [
   run('install', '-d', '/etc/docker'),
   { kind: 'write', path: '/etc/docker/daemon.json', lines: ['{ "live-restore": true }'] },
@@ -115,7 +115,7 @@ export const docker: readonly Condition[] = [
     fix: ({ answer }) => {
       const { docker_conf: conf, docker_swarm: swarm } = answer?.machine ?? {};
       const reload = run('systemctl', 'reload', 'docker');
-      // In a swarm, Docker does not start with it.
+      // In a swarm, Docker does not start with live-restore.
       if (conf === 'none' && swarm === 'inactive')
         return safeFix('Let containers go on while Docker restarts (live-restore)', [...LIVE_RESTORE, reload]);
       return { todo: 'Write `"live-restore": true` into /etc/docker/daemon.json', command: commandOf([reload]) };

@@ -2,11 +2,11 @@ import { quote } from '../ssh/quote.ts';
 
 /** A change that root makes on a machine. Its values are data: no shell reads them. */
 export type Change =
-  /** A setting of the kernel, by its name in sysctl. It holds at once, and after each reboot. */
+  /** A sysctl setting. It applies at once, and after each reboot. */
   | { readonly kind: 'setting'; readonly name: string; readonly value: string }
   /** `write` replaces the file, and `add` adds the lines at its end, also where its last line has no line break. */
   | { readonly kind: 'write' | 'add'; readonly path: string; readonly lines: readonly string[] }
-  /** The next change follows a `try` even if that fails. */
+  /** Runs a command. If a `try` fails, the next change still runs. */
   | { readonly kind: 'run' | 'try'; readonly words: readonly string[] };
 
 export interface Fix {
@@ -14,7 +14,7 @@ export interface Fix {
   readonly todo: string;
   /** The command that does it; '' if there is none. */
   readonly command: string;
-  /** The same as data. Absent where a person has to decide, because it could hurt what else runs there. */
+  /** The command as data, for `doctor --fix`. Absent if a person must decide, because it could harm other programs. */
   readonly changes?: readonly Change[];
 }
 
@@ -22,7 +22,7 @@ export interface Fix {
 export const safeFix = (todo: string, changes: readonly Change[]): Fix =>
   changes.length === 0 ? { todo, command: '' } : { todo, command: commandOf(changes), changes };
 
-/** The same advice and command, where a person has to decide: `doctor --fix` leaves it alone. */
+/** Returns the fix without its changes, so that a person decides: `doctor --fix` skips it. */
 export const byHand = ({ todo, command }: Fix): Fix => ({ todo, command });
 
 export const run = (...words: readonly string[]): Change => ({ kind: 'run', words });

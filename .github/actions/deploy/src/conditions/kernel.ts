@@ -9,12 +9,12 @@ export const writeSetting = (name: string, value: string | number): Fix =>
 export const readSetting = (name: string): string => `value /proc/sys/${name.replaceAll('.', '/')}`;
 
 export const HUGE_PAGES = '/sys/kernel/mm/transparent_hugepage/enabled';
-/** systemd writes what stands there at each boot. */
+/** systemd applies this file at each boot. */
 const AT_BOOT = '/etc/tmpfiles.d/starrocks.conf';
 
 type Range = readonly [least: number, most: number];
 
-/** A setting below /proc/sys, of which the least good value is recommended. Its fact has the last part of its name. */
+/** Builds the condition for a sysctl, whose fix sets the lowest good value. The fact is named after its last part. */
 function setting(sysctl: string, on: Condition['on'], [least, most]: Range, why: string): Condition {
   const fact = (sysctl.split('.').at(-1) ?? '').replace('-', '_');
   return asking({

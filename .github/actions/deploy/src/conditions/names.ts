@@ -23,19 +23,21 @@ export const knownNames = (said: string): KnownName[] =>
     })
     .toSorted((a, b) => inOrder(a.name, b.name));
 
-/** The fact that `knownNames` reads. */
+/** The probe whose output `parseNameLookups` reads. */
 export const KNOWN_NAMES = { known_names: 'known_names "$3"' } as const;
 
-/** A fact that only the other machines can tell: the names with the addresses that these have for themselves. */
+/** Name of a fact that is collected from all machines: the address that each one resolves for its own name. */
 export const OWN_ADDRESSES = 'own_addresses';
 
 const onlyItself = /^127\.0\.[01]\.1$/;
 
 interface Lack {
   readonly says: string;
-  /** With it, nodes do not find each other. Otherwise StarRocks asks for it, and goes on. */
+  /**
+   * Whether the fault keeps nodes from finding each other. Otherwise it breaks a rule of StarRocks, which still runs.
+   */
   readonly stops: boolean;
-  /** Lines for /etc/hosts of the machine, as far as anybody knows the addresses. */
+  /** Lines for the machine's /etc/hosts, for the names whose addresses are known. */
   readonly lines: readonly string[];
 }
 
@@ -84,7 +86,7 @@ export const NAMES = asking({
   },
 });
 
-/** Returns the address that each machine has for its own name, in the words of `knownNames`. */
+/** Returns the address that each machine resolves for its own name, in the format of `parseNameLookups`. */
 export const ownAddresses = (all: readonly Examined[]): string =>
   all
     .flatMap(one => {
@@ -93,7 +95,7 @@ export const ownAddresses = (all: readonly Examined[]): string =>
     })
     .join(' ');
 
-/** Names and addresses of the other machines, as a firewall takes them; null if one of them is not known. */
+/** Returns the IPs of the other machines, for firewall rules; null if one of their names does not resolve. */
 export function addressesOf(others: readonly string[], examined: Examined): readonly string[] | null {
   const all = new Map(knownNames(factsOf(examined)['known_names'] ?? '').map(one => [one.name, one.address]));
   const found = others.map(other => (isName(other) ? (all.get(other) ?? null) : other));

@@ -21,7 +21,7 @@ function openPorts(examined: Examined): Change[] {
     const rules = ports.map(
       port => `--add-rich-rule=rule family=${family} source address=${from} port port=${port} protocol=tcp accept`,
     );
-    // A reload would take away rules that others have made until the next one.
+    // A reload would drop the runtime-only rules of other programs.
     return [run('firewall-cmd', ...rules), run('firewall-cmd', '--permanent', ...rules)];
   });
 }
@@ -36,7 +36,7 @@ export const LET_FORWARD = {
 
 export const FORWARDING: Condition = {
   ...{ name: 'SSH server forwards ports', on: 'all', before: 'anything', refuses: 'E_SSH_CHANNEL' },
-  // The runner tries it, and gives the fact `forwards`.
+  // The runner tests the forwarding itself, and supplies the fact `forwards`.
   asks: {},
   wrong: ({ host, answer }) => {
     const seen = answer?.machine['forwards'] ?? '?';
@@ -46,7 +46,7 @@ export const FORWARDING: Condition = {
   fix: LET_FORWARD,
 };
 
-/** The error of a run that finds out only when it needs a port. */
+/** Returns the error for a run that notices the missing forwarding only when it needs a port. */
 export const noForwarding = (address: string): DeployError =>
   new DeployError({
     ...{ code: 'E_SSH_CHANNEL', host: address, step: 'connect' },
@@ -58,7 +58,7 @@ export const REVERSE_LOOKUP = asking({
   ...{ name: 'reverse look-up of its own address', on: 'fe', before: 'start', refuses: null },
   asks: { reverse_lookup: 'found "reverse $1 -"; echo "$answer"' },
   wrong: ({ reverse_lookup: seen }, { host }) =>
-    // In a cluster by names, the start script writes the name itself.
+    // In a cluster with host names, the start script writes the name itself.
     seen === 'hangs' &&
     !isName(host.address) &&
     `A look-up of the name of ${host.address} there does not answer within 4 s.`,
@@ -71,7 +71,7 @@ export const REVERSE_LOOKUP = asking({
     ),
 });
 
-/** A fact that only the other machines can tell: `yes` if one of them does not reach this one, `no` if all do. */
+/** Name of a fact that the other machines supply: `yes` if one of them cannot reach this one, `no` if all can. */
 export const SHUT_OUT = 'shut_out';
 
 export const network: readonly Condition[] = [

@@ -51,7 +51,7 @@ function addToTemplate({ answer }: Examined, lines: readonly string[]): Change[]
   return path.startsWith('/') ? [{ kind: 'add', path, lines }] : [];
 }
 
-/** Returns what adds these lines to /etc/hosts for good: cloud-init may make that file from a template at each boot. */
+/** Returns the changes that add these lines to /etc/hosts, and to the template from which cloud-init may rebuild it. */
 export const addToHosts = (examined: Examined, lines: readonly string[]): Change[] =>
   lines.length === 0 ? [] : [{ kind: 'add', path: '/etc/hosts', lines }, ...addToTemplate(examined, lines)];
 
@@ -74,5 +74,5 @@ const NAMES_STAY = asking({
     ),
 });
 
-/** Something is right now, and the next boot would undo it. */
+/** Conditions about settings that are right now, but that the next boot would undo. */
 export const nextBoot: readonly Condition[] = [SETTINGS_STAY, NAMES_STAY];

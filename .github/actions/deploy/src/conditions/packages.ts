@@ -19,8 +19,8 @@ const systemOf = (examined: Examined): string => factOf(examined, 'system');
 const UPDATE: Change = { kind: 'try', words: ['apt-get', 'update'] };
 
 /**
- * Returns what installs these packages, whose names must be the same on every distribution; [] where the distribution is
- * unknown.
+ * Returns the changes that install these packages; [] if the distribution is unknown. The packages must have the same
+ * names on every distribution.
  */
 export function install(examined: Examined, ...packages: readonly string[]): Change[] {
   const manager = MANAGERS.find(([name]) => name.test(systemOf(examined)))?.[1];
@@ -31,8 +31,8 @@ export function install(examined: Examined, ...packages: readonly string[]): Cha
 export const FROM_DOCKER = 'https://docs.docker.com/engine/install/';
 
 /**
- * Debian has Compose v2 since release 13, under the name that v1 had. There, the command docker is a package of its own, which
- * apt leaves out where somebody has switched recommended packages off.
+ * Returns the distribution's own packages for Compose v2; null if it has none. Debian has v2 since release 13, under
+ * the name that v1 had. Its `docker` command is a separate package, which apt skips if recommended packages are off.
  */
 function ownCompose(examined: Examined): readonly string[] | null {
   const system = systemOf(examined);
@@ -67,7 +67,7 @@ function repository(system: string): Change[] {
 
 export const START_DOCKER: Change = run('systemctl', 'enable', '--now', 'docker');
 
-/** Returns what installs Docker Engine with Compose v2 and starts it; [] where the distribution is unknown. */
+/** Returns the changes that install Docker Engine with Compose v2 and start it; [] if the distribution is unknown. */
 export function installDocker(examined: Examined): { readonly from: string; readonly changes: readonly Change[] } {
   const own = ownCompose(examined);
   if (own !== null) return { from: '', changes: [...install(examined, 'docker.io', ...own), START_DOCKER] };
@@ -79,7 +79,7 @@ export function installDocker(examined: Examined): { readonly from: string; read
   };
 }
 
-/** Ends the advice to install Docker where `installDocker` has no changes. */
+/** Returns the end of the advice to install Docker, for a machine where `installDocker` has no changes. */
 export const whereElse = (examined: Examined): string =>
   systemOf(examined) === ''
     ? `: ${FROM_DOCKER}`
@@ -93,7 +93,7 @@ export function installCompose(examined: Examined): Change[] {
   return own === null ? [] : install(examined, ...own);
 }
 
-/** Without any client, chrony is installed. Fedora and its relatives call the service after the daemon. */
+/** Returns the changes that start an NTP client. Installs chrony if there is none; Fedora's family calls it chronyd. */
 export function keepTime(examined: Examined): Change[] {
   const client = factOf(examined, 'ntp_client');
   if (client === 'off') return [run('timedatectl', 'set-ntp', 'true')];

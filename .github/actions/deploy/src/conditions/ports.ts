@@ -24,11 +24,11 @@ const taken = ({ host, machine }: Examined): Taken[] =>
     }),
   );
 
-/** @returns what one can do besides stopping the other program */
+/** Returns the end of the advice: the alternative to stopping the other program, if there is one. */
 function wayOut({ service, name }: Taken, { machine, fleet: { desired, machines } }: Examined): string {
   if ('port' in service) return '';
   if (!(name in service.ports)) return `, or write another port into \`${service.kind}_conf\``;
-  // Only together can the FEs still change the ports that they share.
+  // All FEs share their ports, so these can change only while no FE is deployed.
   const mayChange = desired.hosts.every(({ address, fe }) => {
     const other = machines.get(address);
     return fe === null || (other !== undefined && isNew(other, desired));

@@ -22,7 +22,7 @@ export const waysTo = <Name extends string>(
   names: readonly Name[],
 ): Way[] => names.map(name => ({ from, to, port: ports[name], name }));
 
-/** Number of others that each machine tries to reach: a wrong firewall rule seldom concerns one pair only. */
+/** Number of other machines that each machine tries to reach: a wrong firewall rule seldom affects only one pair. */
 const PEERS = 5;
 const TO_NODES = 60;
 
@@ -34,7 +34,7 @@ const after = (all: readonly CompiledHost[], address: string): CompiledHost[] =>
 
 /**
  * Returns the connections that FEs and BEs need. A blocked brpc_port leaves every row healthy, but makes queries fail.
- * @param reached machines, because the silence of a machine that is off says nothing
+ * @param reached only machines that answered, because a connection to one that is off fails for another reason
  */
 function ways({ fe_ports }: ClusterJson, reached: readonly CompiledHost[]): Way[] {
   const hosts = reached.filter(host => !isIdle(host));
@@ -92,7 +92,7 @@ const sends = fromTool('haproxy', ({ fe_ports }, { frontends }, from) =>
 
 type Fleet = Examined['fleet'];
 
-/** Machines that answered and are not in maintenance: the silence of a machine that is off says nothing. */
+/** Limits the routes to machines that answered and are not in maintenance: a machine that is off is silent anyway. */
 const between = (find: Ways): ((fleet: Fleet) => readonly Way[]) =>
   memoize(({ desired, machines }) =>
     find(
@@ -106,8 +106,8 @@ const scrapesBetween = between(scrapes);
 const sendsBetween = between(sends);
 
 /**
- * Connections that must fail, as long as no keepalived of the cluster has started with the address of clients. A machine
- * with a firewall answers at least on the port of SSH.
+ * Returns connections to the virtual IP, which must fail until a keepalived of the cluster has started with it. They
+ * include the SSH port, on which even a machine with a firewall answers.
  */
 const toFreeAddress = memoize((fleet: Fleet): readonly Way[] => {
   const moving = movingAddress(fleet.desired.hosts);

@@ -38,7 +38,7 @@ import {
   wrongFeHost,
 } from './signs.ts';
 
-/** A known cause: its sign, its meaning, and what to do. The first match is the most likely one. */
+/** A known cause: its symptom, its meaning, and what to do. The first match is the most likely one. */
 export interface Cause {
   readonly code: Diagnosis['code'];
   readonly recognise: Sign;
@@ -46,7 +46,7 @@ export interface Cause {
   readonly todo: string | ((evidence: Evidence) => string);
 }
 
-/** A node that does not run because its machine lacks this: in the words of `doctor` and of a deploy. */
+/** Builds the cause for a node whose machine fails this condition, worded as in `doctor` and a deploy. */
 const without = (condition: Condition, code: Cause['code'], recognise: Sign, cause = condition.why): Cause => ({
   ...{ code, recognise, cause },
   todo: evidence => {

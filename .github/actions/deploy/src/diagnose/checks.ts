@@ -20,13 +20,13 @@ export interface Checked {
 export const tries = (ways: readonly Way[], { address }: CompiledHost): Question[] =>
   ways.filter(({ from }) => from === address).map(({ to, port }) => ({ kind: 'tcp', address: to, port }));
 
-/** The machines of a cluster by names; {} for any other, so that nobody looks up addresses. */
+/** Returns the host names of a cluster that uses names; otherwise {}, so that no machine does a look-up. */
 export const namesIn = ({ hosts }: Examined['fleet']['desired']): { readonly names?: readonly string[] } => {
   const names = hosts.map(({ address }) => address).filter(isName);
   return names.length === 0 ? {} : { names };
 };
 
-/** Returns everything that `examine` wants to know besides a normal observation. */
+/** Returns the questions that `runMachineChecks` needs answered besides a normal observation. */
 export const checkQuestions = (host: CompiledHost, fleet: Examined['fleet']): Question[] => [
   { kind: 'machine', address: host.address, folder: host.deploy_dir, ...namesIn(fleet.desired) },
   ...tries([...waysBetween(fleet), ...toolWaysBetween(fleet)], host),
@@ -37,7 +37,7 @@ const shellText = ({ todo, command }: Fix): string => [command, todo && `# ${tod
 /** Judges one machine by all conditions, in a fixed order. */
 export function judged(examined: Examined): Found[] {
   const all = CONDITIONS.flatMap(condition => judge(condition, examined) ?? []);
-  // These explain everything else that is wrong there.
+  // Either of these failures explains all other problems of the machine, so only it is reported.
   const first = all.find(({ name, level }) => level === 'fail' && (name === OURS.name || name === ROOT.name));
   return first === undefined ? all : [first];
 }

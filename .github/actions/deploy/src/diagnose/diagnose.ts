@@ -43,7 +43,7 @@ export function diagnose(
     .filter(node => !dark.has(node.host.address) && !told.has(node))
     .map(node => evidenceOf(v, node, answers));
   const all = sick.flatMap(evidence => ofNode(evidence, changes.get(evidence.node.key)));
-  // While no FE leads, a follower that fails by itself explains all that waits for it.
+  // While no FE leads, a follower that crashes on its own explains why the other nodes wait.
   const isExplained = v.rows === null && sick.some(one => failsByItself(one) && isFollower(one.node));
   const nodes = isExplained ? all.filter(({ code }) => !CONSEQUENCES.has(code)) : all;
   return [...machines, ...named.map(ofName), ...nodes, ...cutWays(v, answers, nodes)];
@@ -54,7 +54,7 @@ const ofName = ({ row, nodes, message: cause, hint: todo }: Stranger): Diagnosis
   ...{ code: 'D_RENAMED', seen: `the row ${placeOf(row)}, Alive=${row.alive}`, cause, todo },
 });
 
-/** These say that a node waits for others, so they are no cause while another node has one of its own. */
+/** Codes that only say that a node waits for others. They are left out while another node has a cause of its own. */
 const CONSEQUENCES: ReadonlySet<Diagnosis['code']> = new Set([
   'D_QUORUM_LOST',
   'D_LOST_LEADERSHIP',
@@ -81,7 +81,7 @@ function cutWays(v: View, answers: ReadonlyMap<string, ProbeAnswer>, told: reado
   });
 }
 
-/** These say that a node is unhealthy, but not why. */
+/** Codes that say that a node is unhealthy, but not why. */
 const VAGUE: ReadonlySet<Diagnosis['code']> = new Set([
   'D_UNKNOWN',
   'D_CRASHES',

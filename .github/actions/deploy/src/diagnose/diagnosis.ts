@@ -12,6 +12,6 @@ export interface Diagnosis {
   readonly todo: string;
 }
 
-/** Returns the cause as a person reads it: where a whole sentence was seen, the cause only says why that matters. */
+/** Returns the cause for people. If `seen` is a whole sentence, it comes first, and the cause says why it matters. */
 export const causeText = ({ seen, cause }: Pick<Diagnosis, 'seen' | 'cause'>): string =>
   seen.endsWith('.') ? `${seen} ${cause}` : cause;

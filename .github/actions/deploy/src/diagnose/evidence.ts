@@ -47,8 +47,8 @@ export const examinedOf = ({ v, node: { host, machine }, answer }: Evidence): Ex
   machine === null ? null : { host, machine, fleet: v, ...(answer !== null && { answer }) };
 
 /**
- * These lines end a wait: every healthy join waits a little, for an FE that is ready and for its own row. They come
- * from our entrypoints, and from NodeMgr once a helper has told the FE its role.
+ * Matches the lines that end a wait. Every healthy join waits a little, for an FE that is ready and for its own row.
+ * The lines come from our entrypoints, and from NodeMgr once a helper has told the FE its role.
  */
 const WENT_ON =
   /-entrypoint: (?:founding|joining|starting) |get fe node type \w+, name|Got role: |finished to get cluster id/;
@@ -59,7 +59,7 @@ const STARTS = /^start time: /;
 /** The line formats of an FE, of a BE, and of our entrypoints. */
 const SPEAKS = /^\S+ \S+ (?:INFO|WARN|ERROR) |^[IWEF]\d{4,8} \d\d:|-entrypoint: /m;
 
-/** Where the container's log has StarRocks' lines, the files repeat them or are old, so they are left out. */
+/** Prefers the container's log if it has StarRocks' lines: the log files then only repeat them, or are outdated. */
 function current(logs: ProbeAnswer['logs']): ProbeAnswer['logs'] {
   const console = logs.filter(log => log.name.endsWith('/container.log') && SPEAKS.test(log.text));
   return console.length > 0 ? console : logs.filter(log => !ONLY_WARNINGS.test(log.name));

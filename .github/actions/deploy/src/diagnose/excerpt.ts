@@ -11,14 +11,14 @@ const FRAMES = 2;
 /** The first lines of each start. */
 const BEGINS = /-entrypoint: |StarRocks FE starting, version|^start time: |^using java version |^\s*-[DX]/;
 
-/** Lines of an FE and of a BE, which have a level. */
+/** Matches the lines of an FE or a BE that have a log level. */
 const LEVELLED = /^\S+ \S+ (?:DEBUG|INFO|WARN|ERROR|FATAL) |^[IWEF]\d{4,8} /;
 const SEVERE = /^\S+ \S+ (?:ERROR|FATAL) |^[EF]\d{4,8} /;
-/** Of Java, and of a BE. */
+/** Matches a stack frame of Java or of a BE. */
 const FRAME = /^\s+(?:at |\.\.\. \d+ more|@ +0x)/;
 /** A BE logs one step of a normal stop as an error, and its start script tries to raise the limit of open files. */
 const HARMLESS = /\] (?:BE|CN) exit step \d+: |: ulimit: open files: /;
-/** Our entrypoints explain why they start nothing; all their other lines belong to every start. */
+/** Matches the lines of our entrypoints. Except for those of every normal start, they explain a refusal to start. */
 const ENTRYPOINT = /-entrypoint: /;
 const AS_USUAL = /-entrypoint: (?:waiting|founding|joining|starting) /;
 /** Exceptions, and complaints of shells, the JVM and the C library. */
@@ -67,15 +67,15 @@ export function excerpt(text: string): string[] {
 const framesAfter = (lines: readonly string[], at: number): number[] =>
   Array.from({ length: FRAMES }, (_, index) => at + 1 + index).filter(index => FRAME.test(lines[index] ?? ''));
 
-/** Ends the line that leads to the excerpt of a node's log, among the details of a problem. */
+/** In the details of a problem, the line before a node's log excerpt ends with this text. */
 export const FROM_ITS_LOG = '; from its log:';
 
-/** Lines at the end of a log without an error. */
+/** Number of last lines to show of a log that has no error. */
 const GIST = 3;
 
 /**
- * Returns the details of a problem for a page that has room for the first few only. Of logs, that is the excerpt of the
- * first node from its first error on, or else its end.
+ * Shortens the details of a problem for a page with little room. Of log excerpts, it keeps only the first node's: from
+ * its first error on, or else its last lines.
  */
 export function gist(detail: readonly string[]): readonly string[] {
   const [lead, ...rest] = detail;

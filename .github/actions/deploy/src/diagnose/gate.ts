@@ -34,10 +34,10 @@ function reached(desired: ClusterJson, { hosts }: World): Examined[] {
 }
 
 /**
- * Returns the questions before a deploy, by address. A machine that carries nothing of the cluster yet gets all of
- * them. A machine with a restart gets those about what could keep the service from starting again. A node that
- * is down is started without questions, because that can only help it. Where Prometheus starts or gets new targets, the
- * machine is asked whether it reaches them. In a cluster with names, every machine is asked for these.
+ * Returns the questions to ask before a deploy, by address. A machine without containers gets all of them. A machine
+ * with a restart is asked about anything that could keep the service from starting again. A node that is down starts
+ * without questions, because a start can only help. Where Prometheus starts or gets new targets, the machine tests its
+ * routes to them. In a cluster with host names, every machine resolves these names.
  */
 export function gateQuestions(
   desired: ClusterJson,
@@ -66,7 +66,7 @@ export function gateQuestions(
 
 const isBare = ({ containers }: HostWorld): boolean => containers.length === 0;
 
-/** Returns null where nothing can go wrong that only questions would show. */
+/** Returns the task whose conditions these steps need; null if they need no questions. */
 function taskOf(steps: ReadonlySet<Action>, machine: HostWorld): Task | null {
   if (isBare(machine)) return 'add';
   if (steps.has('reboot')) return 'reboot';
@@ -74,9 +74,9 @@ function taskOf(steps: ReadonlySet<Action>, machine: HostWorld): Task | null {
 }
 
 /**
- * Finds what can lose data or time, before a deploy changes anything. The planner has already refused what a normal
- * observation shows.
- * @param answers to `gateQuestions`, by address; a missing answer neither stops nor warns
+ * Finds the problems that can cost data or time, before a deploy changes anything. The planner has already refused
+ * those that a normal observation shows.
+ * @param answers to `preflightQuestions`, by address; a missing answer neither stops nor warns
  */
 export function dangers(
   { cluster: desired, files }: Compiled,

@@ -12,11 +12,11 @@ export function hostKeysFor(cluster: ClusterJson, text: string): KnownHosts {
 export interface SshPlace {
   readonly host: string;
   readonly port: number;
-  /** The machine behind a bastion, or null: it is reached from here. */
+  /** The machine, if it is behind a bastion; null if the server is reached directly. */
   readonly behind: CompiledHost | null;
 }
 
-/** Returns its name in known_hosts. */
+/** Returns the server's name in known_hosts. */
 export const nameOf = ({ host, port }: SshPlace): string => hostName(host, port);
 
 /** Returns the machines and bastions whose key is neither in cluster.yaml nor in known_hosts. */

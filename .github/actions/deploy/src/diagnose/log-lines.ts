@@ -34,5 +34,5 @@ export function lineWith(text: string, sign: RegExp): string | null {
 /** Time, thread and place in the source, which a BE and an FE write before each message. */
 const STAMP = /\b[IWEF]\d{4,8} [\d:.]+ +(?:\d+ )?\S+:\d+\] |\b\d{4}-\d\d-\d\d \S+ [A-Z]{4,5} \([^[]*\) \[[^\]]*\] /;
 
-/** Leaves the message, for a narrow page: the stamp alone fills most of a line. */
+/** Removes the prefix of a log line for a narrow page, where the prefix alone would fill most of the line. */
 export const withoutStamp = (line: string): string => line.replace(STAMP, '');

@@ -12,7 +12,7 @@ export const unhealthy = (v: View): Node[] =>
     node => !node.host.maintenance && !up(node, UNTOUCHED) && !(v.rows === null && isWellAlone(node)),
   );
 
-/** While no FE leads, no row says that a BE is well, but it says so itself. */
+/** While no FE leads there are no rows, so a BE counts as healthy if it answers and has its data. */
 const isWellAlone = (node: Node): boolean => node.service.kind === 'be' && node.answers === true && !missesData(node);
 
 /**

@@ -10,7 +10,7 @@ import { type Evidence, examinedOf } from './evidence.ts';
 import { endedNormally, firstError } from './excerpt.ts';
 import { lineWith } from './log-lines.ts';
 
-/** Returns what was seen, or null if the sign is missing. A healthy node must never show a sign. */
+/** Returns what was seen, or null if the symptom is absent. A healthy node must never show a symptom. */
 export type Sign = (evidence: Evidence) => string | null;
 
 export const inLog =
@@ -60,7 +60,7 @@ export const engineError =
     return sign.test(error) ? error : null;
   };
 
-/** Finds what `doctor` and a deploy would find. */
+/** Turns a machine condition into a symptom, with the sentence that `doctor` and a deploy would show. */
 export const lacks =
   ({ wrong }: Pick<Condition, 'wrong'>): Sign =>
   evidence => {
@@ -68,7 +68,7 @@ export const lacks =
     return (examined !== null && wrong(examined)) || null;
   };
 
-/** With less, a disk may be the reason why a node is down. */
+/** A disk with fewer free bytes than this may be the reason why a node is down. */
 const FULL = 1e9;
 
 export const fullStorage = lacks({ wrong: examined => fullDisk(examined, 'storage', FULL) });
@@ -126,7 +126,7 @@ export function crashes(evidence: Evidence): string | null {
   return `${restarts} restarts${code}${error === null ? '' : `: ${error}`}`;
 }
 
-/** Whether it exits for a reason of its own: an FE that misses the others exits too, and recovers with them. */
+/** Whether the node crashes for a reason of its own. An FE that lacks its peers exits too, but recovers with them. */
 export const failsByItself = (evidence: Evidence): boolean =>
   crashes(evidence) !== null && !endedNormally(evidence.log);
 

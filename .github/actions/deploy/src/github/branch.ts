@@ -1,20 +1,20 @@
 import { type GitHub, GitHubError } from './client.ts';
 
-/** A file as a commit has it; null for one that the commit removes. */
+/** A file in a commit. `text` is null if the commit removes the file. */
 export type CommitFile = { readonly path: string; readonly mode: '100644' | '100755'; readonly text: string | null };
 
 export interface BranchCommit {
   readonly branch: string;
-  /** The commit that it builds on, 40 hex digits. */
+  /** The parent commit, as 40 hex digits. */
   readonly parent: string;
   readonly message: string;
   readonly files: readonly CommitFile[];
 }
 
-/** GitHub takes up to 7 MB of text in one tree; larger files go alone. */
+/** GitHub accepts up to 7 MB of text in one tree, so larger files are uploaded as separate blobs. */
 const INLINE = 100_000;
 
-/** Makes one commit over `parent`, and lets the branch point to it, whatever it had before. */
+/** Creates one commit on top of `parent`, and force-moves the branch to it. */
 export async function commitToBranch(github: GitHub, { branch, parent, message, files }: BranchCommit): Promise<void> {
   const tree = [];
   for (const { path, mode, text } of files) {

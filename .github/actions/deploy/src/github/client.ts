@@ -16,7 +16,7 @@ export interface GitHub {
 /** The type of process.env. */
 export type Env = Readonly<Record<string, string | undefined>>;
 
-/** Returns the address of the API, which is another one on GitHub Enterprise Server. */
+/** Returns the URL of the API, which differs on GitHub Enterprise Server. */
 export const apiOf = (env: Env): string => env['GITHUB_API_URL'] ?? 'https://api.github.com';
 
 export interface GitHubAccess {
@@ -30,7 +30,7 @@ export interface GitHubAccess {
 }
 
 const PER_PAGE = 100;
-/** A longer thread is not searched to its end. */
+/** Lists are cut off after this many pages. */
 const MAX_PAGES = 30;
 /**
  * Seconds that one client waits for rate limits in total. The shortest job that uses a client ends after ten minutes.
@@ -44,7 +44,7 @@ interface Refusal {
   readonly status: number | null;
   /** GitHub's own words. */
   readonly said: string;
-  /** Minutes until a rate limit ends that is too long to wait for; null for any other refusal. */
+  /** If a rate limit lasts too long to wait for, the minutes until it ends; otherwise null. */
   readonly limited: number | null;
 }
 
@@ -146,7 +146,7 @@ interface Answer {
   readonly status: number;
   /** Names in lower case. */
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
-  /** The parsed JSON, or the text if it is none. */
+  /** The parsed JSON, or the raw text if it is not JSON. */
   readonly value: unknown;
 }
 
@@ -173,18 +173,18 @@ function wordsOf({ value }: Answer): string {
   return [String(message ?? 'no reason given'), ...reasons].join(': ');
 }
 
-/** The account that wrote a text. */
+/** The account that wrote a comment or an issue. */
 export interface Author {
   readonly login: string;
   readonly type: string;
 }
 
-/** Returns the account of this token; null for a workflow's token, which may not ask. */
+/** Returns the token's account; null for a workflow's token, which is not allowed to read it. */
 export const viewer = (github: GitHub): Promise<Author | null> => orNull(github.get<Author>('/user'));
 
 /**
- * Checks whether our account wrote a text, because anybody can write our marker into their own. Workflow tokens write
- * as bots.
+ * Returns a test for whether an author is our own account, because anybody can copy our marker into a comment. Workflow
+ * tokens write as bots.
  */
 export const wroteIt =
   (me: Author | null) =>

@@ -56,10 +56,10 @@ export async function downloadRelease(
   return { tarball, sums: sums.bytes.toString() };
 }
 
-/** For a repository that does not know where releases are. */
+/** The hint for a repository that has no source of releases recorded. */
 export const SAY_ONCE = 'Say it once: npm run update -- github.com/OWNER/REPOSITORY.';
 
-/** Nothing is wrong with a release: there is none, or it is out of reach. */
+/** The release does not exist or cannot be reached, as opposed to being invalid. */
 export class NoRelease extends DeployError {
   constructor(message: string, hint: string) {
     super({ code: 'E_RELEASE', message, hint });

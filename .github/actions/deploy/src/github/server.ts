@@ -1,4 +1,4 @@
-/** Which GitHub server is meant, where is its API, and which token may it see? */
+/** Chooses the GitHub server, the URL of its API, and the token that it may receive. */
 import { HttpClient } from '@actions/http-client';
 import type { Env } from './client.ts';
 
@@ -30,7 +30,7 @@ const serverOfRun = (env: Env): string | null => {
   return url ? hostOf(`${url}/`) : null;
 };
 
-/** Returns the server that an `OWNER/REPOSITORY` without a host means. */
+/** Returns the server for an `OWNER/REPOSITORY` that names no host. */
 export const nearestServer = (env: Env): string => serverOfRun(env) ?? GITHUB;
 
 export function apiAt(host: string, env: Env): string {
@@ -58,8 +58,8 @@ export const tokenCommand = (host: string): string =>
     : `export GH_ENTERPRISE_TOKEN="$(gh auth token --hostname ${host})"`;
 
 /**
- * Asks a server without any token whether it is a GitHub one, so that GitLab and others never see one. An Enterprise
- * Server has this path, and answers 401 there in private mode.
+ * Checks whether a server is GitHub, without sending a token, so that GitLab and others never receive one. An
+ * Enterprise Server has the path /meta, and answers 401 there in private mode.
  */
 export async function isGitHub(host: string, env: Env): Promise<boolean> {
   const api = apiAt(host, env);

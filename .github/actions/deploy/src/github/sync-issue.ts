@@ -20,11 +20,11 @@ export interface IssueText {
 export type Synced = 'opened' | 'updated' | 'unchanged' | 'reopened' | 'closed' | 'none';
 
 /**
- * This label finds the issue among thousands. A token that may not set labels leaves it out, and a person may remove
- * it.
+ * Finds the issue quickly among thousands. It may be absent: a token may not be allowed to set labels, and a person may
+ * remove it.
  */
 const LABEL = 'starrocks-drift';
-/** The account of workflow tokens, which may not ask who they are. */
+/** The account of workflow tokens, which cannot look up their own account. */
 const WORKFLOWS = 'github-actions[bot]';
 
 /**

@@ -10,10 +10,10 @@ interface Comment {
 export type Upserted = 'created' | 'updated' | 'unchanged';
 
 /**
- * Writes our one comment on a pull request, or updates it in place; if there are two, the oldest.
+ * Creates our one comment on a pull request, or updates it in place. If there are several, updates the oldest.
  * @param body text that begins with the marker
  * @throws GitHubError if there is no comment of ours and none could be written; DeployError E_OLD_PLAN if an earlier
- * one stays as it is
+ * comment could not be updated
  */
 export async function upsertComment(github: GitHub, pull: number, marker: string, body: string): Promise<Upserted> {
   const updated = await updateComment(github, pull, marker, body);
@@ -22,7 +22,7 @@ export async function upsertComment(github: GitHub, pull: number, marker: string
   return 'created';
 }
 
-/** Does the same, but returns null without writing a comment if there is none. */
+/** Updates our comment on a pull request. Returns null, and creates none, if it does not exist. */
 export async function updateComment(
   github: GitHub,
   pull: number,

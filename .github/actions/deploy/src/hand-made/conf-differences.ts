@@ -13,13 +13,13 @@ import { type Place, sameSetting } from './same-setting.ts';
 const OURS =
   /^(sys_log_|audit_log_|internal_log_|big_query_log_|dump_log_|profile_log_|log_roll_|LOG_DIR|DATE|JAVA_OPTS|JAVA_HOME)/;
 
-/** How long an FE keeps its logs: where somebody has set that, the next container must not delete more of them. */
+/** How long an FE keeps its logs: if the user has set this, the new container must not delete them sooner. */
 const RETENTION = /_log_(delete_age|roll_num|roll_interval)$|^(profile_)?log_roll_size_mb$/;
 
 /** A container path, which says little without the mounts. */
 const SPILL = 'spill_local_storage_dir';
 
-/** The garbage collector, and where the JVM logs: nobody loses anything by another choice. */
+/** Options such as the garbage collector and the JVM's log. Replacing them with ours does no harm. */
 const TUNING = /^-(Xm[ns]|Xss|Xlog|XX:(\+Use\w+GC$|ErrorFile=)|Dlog4j2\.formatMsgNoLookups=)/;
 
 /**
@@ -88,7 +88,7 @@ const shown = (key: string, conf: ReadonlyMap<string, string>): string =>
 
 /**
  * Returns the JVM options that only the found conf has, such as those of Kerberos, agents and opened packages. Leaves out
- * the heap of an FE, and options that cost nobody anything.
+ * the heap of an FE, and options that can be dropped without harm.
  */
 export function furtherOptions(
   kind: 'fe' | 'be',

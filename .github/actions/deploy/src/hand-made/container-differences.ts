@@ -65,7 +65,7 @@ const mountsOf = ({ volumes = [] }: ComposeService): ReadonlyMap<string, string>
     }),
   );
 
-/** `docker inspect` shows these too; `adopt.ts` compares data folders, and nobody misses others of this tool's. */
+/** Mounts that this program makes itself. They need no comparison here: adoption compares the data folders. */
 const OWN_PLACES =
   /^\/opt\/starrocks\/(fe|be|cn)(\/(meta|log|plugins|spill|storage(-\d+)?|conf(\/(fe|be|cn)\.conf)?))?$|^\/etc\/hosts$/;
 
@@ -101,8 +101,8 @@ function serviceOf(name: string, compose: string): ComposeService {
 const SPILL = '/opt/starrocks/be/spill';
 
 /**
- * Tells where a hand-made BE spills, if that is a folder of the machine that the next container would not use. Data that
- * it spills into its container is missed by nobody.
+ * Reports the spill folder of a hand-made BE, if it is on the machine and the new container would not use it. A spill
+ * folder inside the container does not matter.
  * @param folder what the conf file of the running BE names
  */
 export function otherSpillFolder(hand: HandMade, compose: string, folder: string): string[] {

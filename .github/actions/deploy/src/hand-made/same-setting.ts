@@ -4,7 +4,7 @@ import { bePortNames, defaultPort } from '#compiler/ports/names.ts';
 import { isFeDefault } from '#compiler/releases/fe-default.ts';
 import { liveDefault } from '#compiler/releases/live-settings.ts';
 
-/** Where a setting is compared. */
+/** The node whose setting is compared, and its cluster. */
 export interface Place {
   readonly kind: 'fe' | 'be';
   readonly release: string;
@@ -25,7 +25,7 @@ const TUNING = new Map<string, string>(Object.entries(RESTART_TUNING));
 const FOLDERS = new Set(['meta_dir', 'storage_root_path']);
 
 /**
- * Tells whether a node that has one value, or none, would run in the same way with the other.
+ * Whether a node would run in the same way with either value. A missing value means StarRocks' default.
  * @param found value in the conf file of the hand-made container
  * @param wanted value in the compiled one
  */
@@ -36,17 +36,17 @@ export function sameSetting(
   { kind, release, address, backends }: Place,
 ): boolean {
   if (found === wanted || FOLDERS.has(key)) return true;
-  // The deploy itself drops a BE after its drain, so nobody misses that StarRocks did.
+  // The deploy itself drops a BE after its drain, so StarRocks need not.
   if (key === 'drop_backend_after_decommission') return true;
-  // Nobody has chosen a value, so the node loses nothing when it takes ours at its next restart.
+  // If the user has not chosen a value, the node loses nothing when it takes ours at its next restart.
   if (wanted !== undefined && wanted === TUNING.get(key))
     return found === undefined || found === liveDefault(kind, key, release);
-  // By a name, StarRocks takes the address that this name has.
+  // A node that is registered by name uses the address of that name, whatever the networks are.
   if (key === 'priority_networks' && isName(address)) return true;
   // Without networks, a node takes an IPv4 address.
   if (key === 'priority_networks')
     return found === undefined ? !isIpv6(address) : found.split(';').some(one => contains(one, address));
-  // With fewer BEs than replicas, no table can be created, so nobody misses the higher number.
+  // With fewer BEs than replicas, no table can be created, so the higher number has no use.
   if (key === 'default_replication_num' && Math.min(Number(found ?? 3), backends) === Number(wanted)) return true;
   if (found !== undefined && wanted !== undefined) return false;
   const only = found ?? wanted ?? '';

@@ -1,4 +1,4 @@
-/** Which files and packages does the code in a repository use? Read from its text, without running anything. */
+/** Finds the files and packages that the code in a repository uses, from its text and without running it. */
 import { dirname, join } from 'node:path/posix';
 import type { Files } from './release.ts';
 import type { Manifest } from './template.ts';
@@ -23,7 +23,7 @@ const IMPORT = /\b(?:from|import|require)\s*\(?\s*['"]([^'"\n]+)['"]/g;
 const ENDINGS = ['', '.ts', '.js', '.mjs', '.cjs', '/index.ts', '/index.js'];
 
 /**
- * @param isOwn tells the files whose imports count from the others
+ * @param isOwn selects the files whose imports count
  * @param commands command lines, whose programs count too
  */
 export function usesOf(there: Files, isOwn: (path: string) => boolean, commands: readonly string[]): Uses {

@@ -11,11 +11,11 @@ export interface Migration {
   /** The template's own files. */
   readonly remove: readonly string[];
   readonly write: Files;
-  /** Files that the owner changed, and whose place one of the program takes. */
+  /** Files that the owner changed and that a file of the program replaces. They are kept as `.orig`. */
   readonly aside: readonly string[];
   /** Workflows that the owner changed, with the text of this release. */
   readonly workflows: Files;
-  /** Other files that the owner added or changed, beside those that go. */
+  /** Other files that the owner added or changed in the template's folders. */
   readonly stay: readonly string[];
   /** Files and packages that `migrate` removes although the owner's workflows or scripts use them. */
   readonly lost: readonly { readonly by: string; readonly what: string }[];
@@ -98,7 +98,7 @@ const isWorkflow = (path: string): boolean => /^\.github\/workflows\/[^/]+\.ya?m
 const startedByNpx = (text: string): string[] =>
   [...text.matchAll(/\b(?:npx|npm exec)\s+(?:-\S+\s+)*(\S+)/g)].map(([, name = '']) => name);
 
-/** Finds npm scripts and files in a text that hold no longer. */
+/** Finds the removed npm scripts and files that a text still names. */
 function usedBy(text: string, scripts: ReadonlySet<string>, files: ReadonlySet<string>): string[] {
   const run = [...text.matchAll(/\bnpm (?:run(?:-script)? (?:-\S+ )*)?([\w:-]+)/g)].flatMap(([, name = '']) =>
     scripts.has(name) ? [`npm run ${name}`] : [],

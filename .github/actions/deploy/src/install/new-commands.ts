@@ -13,7 +13,7 @@ export function withNewCommands(release: Release, manifest: string | null): Rele
   const scripts = there?.scripts ?? {};
   const commands = Object.entries(NPM_SCRIPTS);
   const missing = commands.filter(([name]) => !Object.hasOwn(scripts, name));
-  // A file without any of our commands is its owner's altogether.
+  // Leave a package.json alone that has none of our scripts.
   if (missing.length === 0 || !commands.some(([name, text]) => scripts[name] === text)) return release;
   const indent = /^[ \t]+(?=")/m.exec(manifest ?? '')?.[0] ?? 2;
   const json = JSON.stringify({ ...there, scripts: { ...scripts, ...Object.fromEntries(missing) } }, null, indent);

@@ -1,4 +1,4 @@
-/** The part of a package.json that the owner of a repository wrote, when the template's part goes. */
+/** Removes the template's part of a package.json, and keeps what the owner of the repository wrote. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Manifest } from './template.ts';
 
@@ -7,7 +7,7 @@ export type Words = Readonly<Record<string, string>>;
 export interface ManifestChange {
   /** The package.json as it is now. */
   readonly there: Manifest;
-  /** Those that releases of the template brought. */
+  /** The package.json of each release of the template. */
   readonly released: readonly Manifest[];
   /** Commands of the program, for `scripts`. */
   readonly commands: Words;
@@ -17,14 +17,14 @@ export interface ManifestChange {
   readonly hasCode: boolean;
 }
 
-/** They say how Node reads the code of a folder. */
+/** The keys that tell Node how to load the code of a folder. */
 const READING = ['type', 'imports'];
 export const PACKAGES = ['dependencies', 'devDependencies', 'optionalDependencies'];
 const words = (value: unknown): Words => (typeof value === 'object' && value !== null ? (value as Words) : {});
 
 /**
  * Returns the scripts that the owner added or changed. One such as `OLD-COMMAND && ./ours.sh` gets the new command.
- * @param commands those that take the place of the template's
+ * @param commands the scripts that replace those of the template
  */
 export function ownScripts({ scripts }: Manifest, released: readonly Manifest[], commands: Words): Words {
   const all = released.flatMap(one => Object.entries(words(one['scripts'])));

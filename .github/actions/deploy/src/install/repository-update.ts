@@ -117,13 +117,13 @@ async function describe(program: string, folder: string): Promise<Release> {
   });
 }
 
-/** Lets the new release say what a deploy of it would restart. @returns what it said, and whether it would be refused */
+/** Runs `review` of the new release. @returns its output, and whether a deploy would be refused */
 export async function reviewWith(program: string): Promise<{ readonly said: string; readonly refused: boolean }> {
   const { exitCode, stdout, stderr } = await run(program, ['review']);
   return { said: (stdout + stderr).trimEnd(), refused: exitCode === 1 };
 }
 
-/** @returns what the compiler said @throws DeployError E_CLUSTER_FILE */
+/** Runs `compile` of the new release. @returns its output @throws DeployError E_CLUSTER_FILE */
 export async function compileWith(program: string, folder: string): Promise<string> {
   const { exitCode, stdout, stderr } = await run(program, ['compile'], folder);
   if (exitCode === 0) return stdout;

@@ -24,12 +24,12 @@ export interface Template {
   readonly ownChapters: (readme: string) => string | null;
 }
 
-/** These belong to the cluster, or serve it, also where nobody has changed them. `migrate` writes the program itself. */
+/** Files that `migrate` keeps even if unchanged, because the cluster needs them. It replaces dist/ separately. */
 const STAYS = /^(cluster\.yaml|generated\/.*|clusters\/.*|LICENSE|\.gitignore|package(-lock)?\.json|.*\/dist\/.*)$/;
 
 const FILES: Readonly<Record<string, string>> = released.files;
 
-// `.ci/released-files.mjs` writes the same.
+// Must match the digests that `.ci/released-files.mjs` writes.
 const digestOf = (text: string): string =>
   createHash('sha256').update(text.replaceAll('\r\n', '\n')).digest('base64url').slice(0, 22);
 

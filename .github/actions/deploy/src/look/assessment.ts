@@ -18,12 +18,12 @@ export interface Assessment {
   readonly machines: readonly MachineState[];
   readonly findings: readonly Finding[];
   readonly next_release: readonly string[];
-  /** Steps that bring StarRocks without containers under this program. */
+  /** Steps that move nodes that run without a container into containers of this program. */
   readonly bring_over: readonly string[];
   readonly unseen: readonly Unseen[];
 }
 
-/** @param machines what SSH showed; empty if it was not used */
+/** Judges a running cluster by what StarRocks reports. @param machines what SSH showed; empty if it was not used */
 export function assess(rows: ClusterSeen, machines: MachinesSeen = {}): Assessment {
   const seen = asTheyAnswer(rows, machines);
   const releases = [...releasesOf(seen).keys()].sort(compareReleases);
@@ -40,8 +40,8 @@ export function assess(rows: ClusterSeen, machines: MachinesSeen = {}): Assessme
 }
 
 /**
- * Without a leader, the rows are what the asked FE remembers: dead nodes count as alive there. So only an FE that answers
- * itself is alive, and no BE is where neither the FE nor the machine answers.
+ * Without a leader, the rows are what the asked FE remembers, and dead nodes are still alive in them. So an FE counts
+ * as alive only if it answers itself. A BE or CN is not alive if neither its machine's FE nor SSH answers.
  */
 function asTheyAnswer(seen: ClusterSeen, machines: MachinesSeen): ClusterSeen & Members {
   const { led, fe_settings, frontends, backends, compute_nodes } = seen;

@@ -46,9 +46,9 @@ export function beEntry(source: EntrySource, deployDir: string): Partial<HostEnt
 interface Found {
   readonly row: BackendRow;
   readonly node: RunningNode | undefined;
-  /** Settings that differ from StarRocks' defaults; null if nobody could tell. */
+  /** Settings that differ from StarRocks' defaults; null if they are not known. */
   readonly settings: Settings | null;
-  /** Lines of its conf file; null if nobody could read it. */
+  /** Lines of its conf file; null if it could not be read. */
   readonly lines: Settings | null;
 }
 
@@ -56,7 +56,7 @@ function found(row: BackendRow, { cluster, seen }: EntrySource): Found {
   const node = seen?.nodes.find(one => one.kind === 'be' && heartbeatPort(one) === row.heartbeat_port);
   const conf = confOf(node);
   const lines = conf === null ? null : Object.fromEntries(conf);
-  // Only a BE that runs tells its settings.
+  // Only a running BE reports its settings.
   const told = cluster.be_settings.known && row.alive ? (cluster.be_settings.value[row.id] ?? {}) : null;
   return { row, node, lines, settings: told ?? lines };
 }
@@ -102,7 +102,7 @@ function inOrder(disks: readonly StorageDisk[], one: Found): StorageDisk[] {
 
 const ALL_PORTS: BePorts = Object.fromEntries(bePortNames.map(name => [name, defaultPort(name)]));
 
-/** The compiler gives further BEs of a machine ports of their own, so those that run must be named. */
+/** The compiler would assign new ports to every BE after the first, so the entry names the ports in use. */
 const everyPort = (one: Instance, index: number): Instance =>
   index === 0 ? one : { ...one, ports: { ...ALL_PORTS, ...one.ports } };
 

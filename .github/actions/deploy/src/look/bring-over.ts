@@ -3,8 +3,8 @@ import type { ClusterSeen } from '../starrocks/cluster-seen.ts';
 import { leaderRow } from '../world/row.ts';
 
 /**
- * Returns the steps that bring StarRocks without containers under this program, on the data where it lies; [] if there is
- * none. Nobody does that unasked: each machine stops for a minute.
+ * Returns the steps that move nodes without a container into containers, on the same data; [] if there are no such
+ * nodes. The program leaves these steps to the user, because each machine stops for a minute.
  */
 export function bringOver({ asked, frontends }: ClusterSeen, machines: MachinesSeen): string[] {
   const plain = Object.entries(machines).flatMap(([address, one]) => {

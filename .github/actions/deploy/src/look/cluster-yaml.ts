@@ -24,8 +24,8 @@ export interface SshUsed {
 }
 
 /**
- * Writes the cluster.yaml that describes a cluster as it runs now. Nothing in it is a guess: what nobody could see is a
- * note.
+ * Writes the cluster.yaml that describes a cluster as it runs now. It guesses nothing: anything that could not be
+ * seen becomes a note.
  * @param ssh null if only StarRocks was asked
  * @throws DeployError E_NOT_IMPORTED for a cluster that cluster.yaml cannot describe
  */
@@ -94,7 +94,7 @@ function refuseOthers({ frontends, backends, volume }: ClusterSeen): void {
 
 type Refuse = (message: string, hint: string) => never;
 
-/** FEs can only be registered anew, so their form counts. A BE takes the other one while it runs. */
+/** The FEs decide between names and addresses: an FE must be registered anew to switch, a BE switches while it runs. */
 function refuseMixed({ frontends, backends }: Pick<ClusterSeen, 'frontends' | 'backends'>, refuse: Refuse): void {
   const hosts = [...new Set([...frontends, ...backends].map(({ host }) => host))];
   const strange = hosts.filter(host => !isAddress(host));
@@ -131,7 +131,7 @@ function releaseOfLeader(cluster: ClusterSeen, note: Note): string {
   return release;
 }
 
-/** The FE with the oldest name is the one that founded the cluster, or the oldest that is left. */
+/** An FE's name ends with the time when it was added. The oldest voting FE is the founder, or takes its place. */
 function founder({ frontends }: ClusterSeen): string {
   const founded = ({ name }: FrontendRow): number => Number(/_(\d+)$/.exec(name)?.[1] ?? Number.POSITIVE_INFINITY);
   const voters = frontends.filter(({ role }) => role !== 'OBSERVER');

@@ -3,7 +3,7 @@ import { bePortNames, defaultPort } from '#compiler/ports/names.ts';
 import { runningPorts } from './be-entry.ts';
 import { confOf, type EntrySource, type HostEntry } from './entry-source.ts';
 
-/** Describes the compute node of a machine. A machine has one in cluster.yaml. */
+/** Describes the compute node of a machine. cluster.yaml allows only one for each machine. */
 export function cnEntry({ machine, seen, note }: EntrySource): Partial<HostEntry> {
   const [row, ...others] = machine.compute_nodes;
   if (row === undefined) return {};
@@ -15,7 +15,7 @@ export function cnEntry({ machine, seen, note }: EntrySource): Partial<HostEntry
   const conf = confOf(node);
   if (conf === null) note(`the memory limit and the cache of the CN on ${machine.address} are not known`);
   const is = runningPorts(row, conf?.get('starlet_port'));
-  // Beside a BE, the compiler gives the compute node ports of its own, so those that run must be named.
+  // Beside a BE, the compiler would assign new ports to the compute node, so the entry names the ports in use.
   const named = bePortNames.filter(
     name => (is[name] ?? 0) > 0 && (machine.backends.length > 0 || is[name] !== defaultPort(name)),
   );

@@ -11,7 +11,7 @@ export type { HostEntry };
 export interface EntrySource {
   readonly machine: Machine;
   readonly cluster: ClusterSeen;
-  /** null if nobody could look over SSH. */
+  /** null if the machine was not seen over SSH. */
   readonly seen: MachineSeen | null;
   readonly release: string;
   /** Takes a sentence about something that cluster.yaml does not say, or that a person must check. */
@@ -22,6 +22,6 @@ export interface EntrySource {
 export const onMachine = (path: string, container: ContainerSeen | null): string | null =>
   container === null ? path : mountedAt(path, container.mounts);
 
-/** Returns the settings in the conf file of a node as it reads them; null if nobody could read that file. */
+/** Returns the settings in the conf file of a node as it reads them; null if the file could not be read. */
 export const confOf = (node: RunningNode | undefined): ReadonlyMap<string, string> | null =>
   node?.conf == null ? null : confAsRead(node.kind, node.conf, { ...node.env, STARROCKS_HOME: node.home });

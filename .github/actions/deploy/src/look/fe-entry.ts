@@ -35,8 +35,8 @@ export function feEntry(source: EntrySource): Partial<HostEntry> {
 }
 
 /**
- * Returns the settings that somebody has changed: those of the conf file, under the names that it uses. Without it, those
- * that the FE tells.
+ * Returns the settings that differ from the defaults, under their names in the conf file. If that file cannot be
+ * read, they come from the running FE.
  */
 function ownSettings(source: EntrySource, node: RunningNode | undefined): Settings {
   const { machine, cluster, release, note } = source;

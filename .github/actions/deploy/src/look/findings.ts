@@ -9,7 +9,7 @@ import { placeOf } from '../world/row.ts';
 import { type Members, stateOf } from './machine.ts';
 import { differingSettings, type SettingDiffers, worded } from './settings-differ.ts';
 
-/** Something that a person should know. */
+/** A fault or a risk that `look` has found. */
 export interface Finding {
   /** `bad`: something does not work now. */
   readonly level: 'bad' | 'warning';
@@ -28,7 +28,7 @@ export const worstFirst = (all: readonly Finding[]): Finding[] => [
   ...all.filter(({ level }) => level === 'warning'),
 ];
 
-/** Returns everything that is wrong or risky in what StarRocks says. */
+/** Returns the faults and risks that StarRocks' own answers show. */
 export const findings = (seen: ClusterSeen & Members): Finding[] =>
   worstFirst([
     ...dead(seen),

@@ -35,7 +35,7 @@ export function hostEntry(source: EntrySource): HostEntry {
   };
 }
 
-/** Data that belongs to another user than root stays with that one. */
+/** Nodes that run as another user than root keep that user, who owns their data. */
 function runAs({ machine, seen, note }: EntrySource): Partial<HostEntry> {
   const [user, ...others] = new Set((seen?.nodes ?? []).map(node => node.user.replace(/^(\d+):\1$/, '$1')));
   if (others.length > 0) note(`the nodes on ${machine.address} run as different users, and \`run_as\` holds for all`);
@@ -65,7 +65,7 @@ function environment(kind: 'fe' | 'be', { seen }: EntrySource): Partial<HostEntr
 /** Paths in a container for which cluster.yaml has other keys, or that a deploy mounts itself. */
 const KNOWN_MOUNT = /\/(meta|log|plugins|storage(-\d+)?|(fe|be|cn)\.conf)$|^\/opt\/starrocks\/run\//;
 
-/** Describes what else somebody has mounted: files beside the conf file, certificates, keytabs. */
+/** Describes the other mounts: files beside the conf file, certificates, keytabs. */
 function files(kind: 'fe' | 'be', { machine, cluster, seen, note }: EntrySource): Partial<HostEntry> {
   const node = seen?.nodes.find(one => one.kind === kind);
   const disks = machine.backends.flatMap(({ id }) => {

@@ -11,12 +11,12 @@ export interface JvmOptions {
   readonly heap: number;
   /** For `fe_java_options` or `be_java_options`; '' for none. */
   readonly options: string;
-  /** Sentences without their beginning, `JVM options of NODE`, about options that were left out. */
+  /** Why options were left out. Each text continues the words `JVM options of NODE`. */
   readonly left_out: readonly string[];
 }
 
 /**
- * Reads what the compiler does not write itself.
+ * Returns the heap, and the JVM options that the compiler does not write itself.
  * @param release of StarRocks, whose image may have another Java than the machine
  * @returns null if the conf file could not be read
  */
@@ -33,7 +33,7 @@ export function jvmOptions(node: RunningNode, release: string): JvmOptions | nul
   const java = javaOf(release);
   const wrong = new Map(
     objections(open, java)
-      // An option that no Java has may be one of an image of their own.
+      // An option that no known Java has may belong to the JVM of a custom image.
       .filter(objection => objection.kind !== 'strange')
       .map(objection => [objection.option, objection] as const),
   );

@@ -56,7 +56,7 @@ function lossOfThinTables({ thin_tables }: Members): Loss[] {
   return two_replicas.length > 0 ? [{ severity: 'loads', why: `no loads into ${count(two_replicas)}` }] : [];
 }
 
-/** Nobody has looked at the replicas of unhealthy tablets: only a dead BE shows that some are missing. */
+/** The replicas of unhealthy tablets were not read, so only a dead BE shows that some are missing. */
 function lossOfUnhealthyTablets({ address }: Machine, { tablets, thin_tables, backends }: Members): Loss[] {
   if (!tablets.known) return [{ severity: 'unknown', why: 'not known: replicas not seen' }];
   const unhealthy = tablets.value.unhealthy - (tablets.value.own_unhealthy ?? 0);

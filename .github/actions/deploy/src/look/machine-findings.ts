@@ -95,7 +95,7 @@ const settingsOf = ({ kind, conf, limits, container }: RunningNode): Settings =>
   image: container?.image ?? 'no container',
 });
 
-/** `-Xmx8192m` and `-Dname=value` have a value, all others are there or not. */
+/** Options such as `-Xmx8192m` and `-Dname=value` have a value. All others get the value `set`. */
 const jvmOptions = (line: string): Settings =>
   Object.fromEntries(
     line.split(/[\s"']+/).flatMap(option => {

@@ -43,13 +43,13 @@ function counted(kind: NodeCount['kind'], rows: readonly BackendRow[], seen: Mem
   return { kind, count: rows.length, alive: rows.filter(({ alive }) => alive).length, ...(silent && { silent }) };
 }
 
-/** `alive` is also false for an FE that did not confirm the leader in time. `raw` keeps the word of the leader. */
+/** `alive` is also false for an FE that did not confirm the leader in time. `raw` has the leader's own value. */
 const isHeard = (row: Row | null): boolean => row !== null && (row.alive || row.raw['Alive'] === 'true');
 
-/** A deploy has reached the node, and somebody can say whether it runs. */
+/** Whether the node has been deployed, and its row or its own answer shows if it runs. */
 const isKnown = (node: Node): boolean => !neverRan(node) && (node.row !== null || node.answers !== null);
 
-/** The same for a declared cluster, also while it has no leader. Leaves out nodes that nobody has deployed. */
+/** Returns the machines of a declared cluster, also while it has no leader. Leaves out nodes that never ran. */
 export function declaredMachines(
   desired: ClusterJson,
   world: World,
@@ -65,7 +65,7 @@ export function declaredMachines(
     if (node.row === null ? node.answers === null : shown.alive && isLate(node)) silent.add(shown);
     return shown;
   };
-  // Without a leader, no row tells of the machines that are not reached: the others show that there is a cluster.
+  // Without a leader there are no rows. Unreached machines are still shown if other nodes prove that a cluster exists.
   const isLeaderless = v.rows === null && [...v.frontends, ...v.backends].some(node => isKnown(node) || isLate(node));
   const isShown = (node: Node): boolean => isKnown(node) || isLate(node) || (isLeaderless && node.machine === null);
   const frontends = [...v.frontends, ...v.leavingFrontends.filter(isMember)].filter(isShown).map(node => {

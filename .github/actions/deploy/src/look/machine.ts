@@ -6,7 +6,7 @@ import type { BackendRow, FrontendRow } from '../world/world.ts';
 /** The members of a cluster, and what is known of the replicas of its tables. */
 export interface Members
   extends Pick<ClusterSeen, 'led' | 'frontends' | 'backends' | 'compute_nodes' | 'tablets' | 'thin_tables'> {
-  /** Nodes that gave no answer in time, and that no leader calls dead. Only those that a leader hears are `alive`. */
+  /** Nodes that did not answer in time, and that no leader shows dead. They are `alive` only if a leader says so. */
   readonly silent?: ReadonlySet<Row>;
 }
 

@@ -3,7 +3,7 @@ import { compareReleases, seriesOf } from '#compiler/releases/order.ts';
 import { detour } from '#compiler/releases/path.ts';
 import { SERIES, UNUSABLE } from '#compiler/releases/release-table.ts';
 
-/** Returns what speaks for another release, and what an upgrade to the next series asks for, one sentence each. */
+/** Returns reasons to change the release, and what an upgrade to the next series requires, one sentence each. */
 export function nextRelease(release: string): string[] {
   const at = SERIES.findIndex(({ name }) => name === seriesOf(release));
   const series = SERIES[at];

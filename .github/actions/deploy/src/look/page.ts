@@ -7,7 +7,7 @@ import { hanging, wrapped } from '../report/wrapped.ts';
 import type { Assessment } from './assessment.ts';
 import type { Finding } from './findings.ts';
 
-/** Returns the page for people. */
+/** Renders the result of `look` for a terminal of 80 columns. */
 export function page(assessment: Assessment, colour: Colour): string {
   const { findings, next_release, bring_over, unseen } = assessment;
   const paint = (style: Style, text: string) => styled(colour, style, text);

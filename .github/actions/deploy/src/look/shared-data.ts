@@ -23,7 +23,7 @@ export function sharedData({ volume }: ClusterSeen, note: (text: string) => void
   };
 }
 
-/** In such a cluster a machine has a compute node and no BE, where nothing else is said. */
+/** Leaves out the defaults of a cluster on object storage, where a machine has a compute node and no BE. */
 export function withoutBes({ be: _, cn = 'none', ...entry }: HostEntry): HostEntry {
   return cn === true ? entry : { ...entry, cn };
 }

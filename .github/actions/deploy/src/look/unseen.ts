@@ -3,7 +3,7 @@ import { addressRange } from '../report/address-range.ts';
 import type { ClusterSeen } from '../starrocks/cluster-seen.ts';
 import { type Known, unknown } from '../world/world.ts';
 
-/** Things that this look could not see, so that it says nothing about them. */
+/** Something that `look` could not see, and therefore does not judge. */
 export interface Unseen {
   readonly what: string;
   readonly why: string;
@@ -11,7 +11,7 @@ export interface Unseen {
 
 type Missing = readonly [what: string, answer: Known<unknown>];
 
-/** Names everything that is missing, and each reason only once. */
+/** Lists everything that could not be read, with one entry for each reason. */
 export function unseen(cluster: ClusterSeen, machines: MachinesSeen): Unseen[] {
   const { tablets, thin_tables, be_settings, disks, fe_settings, backends } = cluster;
   const hosts = new Map(backends.map(({ id, host }) => [id, host]));

@@ -8,11 +8,11 @@ interface Wanted {
   /** Text for the login shell of the SSH user, or for that of root. */
   readonly command: string;
   readonly sudo: boolean;
-  /** `tied`: it ends with the connection. */
+  /** `tied`: the command ends when the connection does. */
   readonly life: 'tied' | 'free';
 }
 
-/** Runs a command on a machine and passes on what it writes. */
+/** Runs a command on a machine and streams its output. */
 export const runAttached = (
   connection: LongConnection,
   { command, sudo, life }: Wanted,

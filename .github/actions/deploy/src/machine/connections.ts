@@ -28,7 +28,7 @@ export class Connections {
   readonly #options: Options;
   readonly #pool: Reach;
   readonly #seen = new Map<string, HostWorld>();
-  /** Machines whose SSH servers forward no ports. */
+  /** Machines whose SSH servers do not forward ports. */
   readonly #deaf = new Set<string>();
   /** Why machines could not be reached or asked, by address. */
   readonly unreached = new Map<string, DeployError>();
@@ -66,14 +66,14 @@ export class Connections {
     });
   }
 
-  /** Keeps why a machine did not answer, and returns its state as unknown. */
+  /** Records why a machine did not answer, and returns its state as unknown. */
   failed(address: string, error: unknown): Known<never> {
     if (!(error instanceof DeployError)) throw error;
     this.unreached.set(address, error);
     return unknown(error.problem.message.replace(/\.$/, ''));
   }
 
-  /** Returns what does not change on a machine within a run. */
+  /** Returns the facts about a machine that do not change within a run. */
   seenBefore(address: string): SeenBefore {
     return this.#seen.get(address) ?? NOTHING_SEEN;
   }
@@ -85,12 +85,12 @@ export class Connections {
     throw this.unreached.get(address) ?? unreachable(address);
   }
 
-  /** Returns the way to StarRocks through this machine; undefined if the machine was not reached. */
+  /** Returns the access to StarRocks through this machine; undefined if the machine was not reached. */
   ask(address: string): Ask | undefined {
     return this.#pool.get(address) === undefined ? undefined : this.wayTo(address);
   }
 
-  /** As `ask`, but the way throws if the machine was not reached. */
+  /** Like `ask`, but always returns an access, which throws when used if the machine was not reached. */
   wayTo(address: string): Ask {
     const forward: Ask['forward'] = async (host, port) => {
       try {
@@ -114,7 +114,7 @@ export class Connections {
       stream.on('error', () => undefined).destroy();
       return true;
     } catch (error) {
-      // The machine itself refuses a closed port, so its SSH server does forward.
+      // A closed port is refused by the machine itself, which shows that its SSH server does forward.
       return !forbidsForwarding(error);
     }
   }

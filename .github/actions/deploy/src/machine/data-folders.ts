@@ -1,9 +1,9 @@
 import { mountedAt } from './mounted-at.ts';
 
 /**
- * Returns where a hand-made container keeps the metadata of its FE or the data of its BE: folders of the machine, or null
- * for one that is in the container's own layer.
- * @param conf values of its fe.conf or be.conf
+ * Returns the folders on the machine in which a hand-made container keeps its FE metadata or BE data. An entry is null
+ * if the folder is in the container's own layer.
+ * @param conf the values of its fe.conf or be.conf
  */
 export function dataFolders(
   kind: 'fe' | 'be',
@@ -12,7 +12,7 @@ export function dataFolders(
 ): (string | null)[] {
   const home = `/opt/starrocks/${kind}`;
   if (kind === 'fe') return [mountedAt(conf.get('meta_dir') || `${home}/meta`, mounts)];
-  // `/d1,medium:HDD;/d2,medium:SSD`
+  // The value looks like `/d1,medium:HDD;/d2,medium:SSD`.
   const paths = (conf.get('storage_root_path') || `${home}/storage`).split(';').filter(part => part.trim() !== '');
   return paths.map(part =>
     mountedAt(

@@ -14,7 +14,7 @@ export function dockerOf(
   if (before.known) return before;
   if (unfit !== null) return { known: false, ...unfit };
   const [engine = '', compose = ''] = there.split('\n');
-  // Compose knows `up --pull` since 2.6.
+  // Compose has `up --pull` since 2.6.
   if (/^v?2\.[0-5]\./.test(compose))
     return unknown(`the Compose plugin is ${compose}, but a deploy needs 2.6 or later`);
   return known({ engine, compose });
@@ -62,9 +62,7 @@ interface Inspected {
   readonly Mounts: readonly { readonly Source: string; readonly Destination: string }[];
 }
 
-/**
- * A line `<service> <container id> <digest>` of state/adopted: a container of a person that this tool has taken over.
- */
+/** A line `<service> <container id> <digest>` of state/adopted: a hand-made container that this tool has adopted. */
 interface Adopted {
   readonly service: string;
   readonly digest: string;
@@ -82,8 +80,8 @@ export const adoptedOf = (text: string, cluster: string): Map<string, Adopted> =
   );
 
 /**
- * A line `<service> <label> <digest>` of state/live: the container with this label has taken over settings, and counts for
- * this digest. In state/declined, it has not taken them.
+ * A line `<service> <label> <digest>` of state/live: the container with this label has accepted live settings, and now
+ * counts as having this digest. The same line in state/declined means that it has not accepted them.
  */
 export interface Settled {
   readonly service: string;
@@ -123,7 +121,7 @@ export function withConf(hand: HandMade, conf: string | null): HandMade {
 export interface Seen {
   readonly id: string;
   readonly pid: number;
-  /** '' if this tool has neither made the container nor taken it over. */
+  /** The cluster's name; '' if this tool has neither created nor adopted the container. */
   readonly cluster: string;
   readonly container: Container;
   readonly hand: HandMade | null;

@@ -1,4 +1,4 @@
-/** Returns null for a text that is no JSON, because another program that is called docker may print anything. */
+/** Returns null for invalid JSON, because a replacement for docker may print anything. */
 export function json<T>(text: string | null): T | null {
   if (text === null) return null;
   try {
@@ -9,8 +9,8 @@ export function json<T>(text: string | null): T | null {
 }
 
 /**
- * Returns the entries `NAME=value` that images set, by the id of the image.
- * @param text of `docker image inspect --format '{{.Id}} {{json .Config.Env}}'`
+ * Returns the `NAME=value` entries that each image sets, by image id.
+ * @param text the output of `docker image inspect --format '{{.Id}} {{json .Config.Env}}'`
  */
 export const imageEnv = (text: string): Map<string, ReadonlySet<string>> =>
   new Map(

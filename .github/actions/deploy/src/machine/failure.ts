@@ -123,7 +123,9 @@ const CAUSES: readonly Cause[] = [
 
 const LINES = 12;
 
-/** A person's own command has failed. Its output is unknown, so it is not searched for known causes. */
+/**
+ * Returns the error for a failed command of the user. Its output could be anything, so no known cause is looked for.
+ */
 export const commandFailed = ({ address }: CompiledHost, code: number, output: string): DeployError =>
   new DeployError({
     code: 'E_COMMAND',

@@ -15,7 +15,7 @@ export interface Answer {
 }
 
 const PING_MS = 10_000;
-/** The time that the shell has to end and release the lock. */
+/** How long the shell gets to exit and release the lock. */
 const RELEASE_MS = 5_000;
 const COMPLAINT_MS = 500;
 /** Arguments that fit into the header save the shell a second read. */
@@ -153,7 +153,7 @@ export class Frames {
     const plain = line.startsWith('= ');
     const bytes = plain ? Buffer.from(line.slice(2)) : Buffer.from(line, 'base64');
     const [nonce, , code] = bytes.toString('latin1', 0, ANSWER_HEADER_BYTES).trimEnd().split(' ');
-    // Skip what a login shell prints: it does not know the nonce.
+    // Skip the output of the login shell, which lacks the nonce.
     if (nonce !== this.#nonce) return;
     this.#waiting.shift()?.resolve({ code: Number(code), output: bytes.subarray(ANSWER_HEADER_BYTES) });
     this.#watch();

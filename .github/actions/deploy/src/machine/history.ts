@@ -5,7 +5,7 @@ import historyScript from './history.sh';
 export const historyCommand = (host: CompiledHost): string =>
   ['sh', '-c', quote(historyScript), 'sh', quote(host.deploy_dir)].join(' ');
 
-/** Returns the text of each record, newest first, without what the login shell printed before them. */
+/** Returns the text of each run record, newest first. Skips any output of the login shell. */
 export function parseHistory(stdout: string): string[] {
   const said = stdout.split('\nstarrocks-ha history\n')[1]?.split('\nend\n')[0] ?? '';
   return said

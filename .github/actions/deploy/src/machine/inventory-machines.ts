@@ -15,10 +15,10 @@ export interface SshLook {
   readonly knownHosts: KnownHosts;
 }
 
-/** The limits of a look: machines at the same time, machines altogether, and seconds for each login and each answer. */
+/** Limits of an inventory: machines in parallel, machines in total, and seconds for each login and each answer. */
 const LIMITS = { atOnce: 8, machines: 100, login: 10, answer: 60 };
 
-/** Asks each machine for the StarRocks that runs there. A machine that does not let this user in stays unknown. */
+/** Lists the StarRocks processes on each machine. A machine that refuses the login is unknown. */
 export async function inventoryMachines(addresses: readonly string[], ssh: SshLook): Promise<MachinesSeen> {
   const gate = new Semaphore(LIMITS.atOnce);
   const ask = async (address: string, at: number): Promise<[string, Known<MachineSeen>]> => [
@@ -53,7 +53,7 @@ async function inventoryOf(
   }
 }
 
-/** The same words for the same cause on every machine, so that the page needs one line for all of them. */
+/** Words each cause the same way for every machine, so that the report can group the machines in one line. */
 function reason({ problem }: DeployError, user: string): string {
   switch (problem.code) {
     case 'E_HOST_KEY_UNKNOWN':

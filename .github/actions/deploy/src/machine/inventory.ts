@@ -14,7 +14,7 @@ const machine = (address: string): Question[] => [{ kind: 'machine', address, fo
 const AS_ROOT =
   'if [ "$(id -u)" != 0 ] && sudo -n true 2>/dev/null; then exec sudo -n sh -c "$0"; else exec sh -c "$0"; fi';
 
-/** The command line that lists StarRocks on a machine with this address, and changes nothing. */
+/** Returns the read-only command that lists the StarRocks processes on the machine with this address. */
 export const inventoryCommand = (address: string): string =>
   ['sh', '-c', quote(AS_ROOT), quote(`${probeCommand(machine(address))}\n${inventoryScript}`)].join(' ');
 
@@ -40,7 +40,7 @@ export function parseInventory(address: string, stdout: string): MachineSeen | n
     const next = lines.slice(index + 1);
     const end = next.findIndex(line => line.name === 'node');
     const own = end < 0 ? next : next.slice(0, end);
-    // The processes of listed containers come a second time, without the container.
+    // Processes in containers are listed a second time without their container: skip those entries.
     if (/^container $/m.test(text) && containerIds(text).length > 0) return [];
     return [nodeOf(text, own, containers)];
   });

@@ -4,13 +4,13 @@ import { runProgram } from '../run-program.ts';
 /** An image of the machine that runs the deploy, for one platform. */
 export interface LocalImage {
   readonly image: string;
-  /** Its layers as JSON. */
+  /** The image's layer digests, as JSON. */
   readonly layers: string;
-  /** Arguments of the docker that writes it to standard output. */
+  /** The docker arguments that write the image to standard output. */
   readonly save: readonly string[];
 }
 
-/** Users of an image at the same time, who all need the same platform. */
+/** The concurrent users of an image, who all need the same platform. */
 interface Turn {
   readonly platform: string | null;
   readonly ready: Promise<LocalImage>;
@@ -20,8 +20,8 @@ interface Turn {
 }
 
 /**
- * The images of the machine that runs the deploy. Machines of a cluster may have other processors than it, and Docker may
- * keep an image of that name for one platform only. So the platforms take turns.
+ * The images on the machine that runs the deploy. The cluster's machines may have different processors, and Docker may
+ * keep only one platform under an image name, so one platform is used at a time.
  */
 export class LocalImages {
   readonly #turns = new Map<string, Turn>();
@@ -92,16 +92,19 @@ async function find(image: string, platform: string | null): Promise<LocalImage>
   });
 }
 
-/** The platform, then the layers. */
+/** Prints the platform, then the layers. */
 const FORMAT = '{{.Os}}/{{.Architecture}} {{json .RootFS.Layers}}';
 
-/** Looks for the image for this platform. @returns the platform that it has instead, or null if it is not there */
+/**
+ * Looks for the image for this platform.
+ * @returns the image; or in `has` the platform that Docker has instead, null if it has none
+ */
 async function inspect(image: string, platform: string | null): Promise<LocalImage | { readonly has: string | null }> {
   const { ok, said } = await docker('image', 'inspect', '--format', FORMAT, image);
   if (!ok) return { has: null };
   const [has = '', layers = ''] = said.split(' ');
   if (platform === null) return { image, layers, save: ['save', image] };
-  // A Docker that keeps several platforms shows that of this machine, and saves all of them, unless it is told which.
+  // Without `--platform`, a Docker that keeps several platforms shows this machine's and saves all of them.
   const chosen = await docker('image', 'inspect', '--platform', platform, '--format', FORMAT, image);
   if (chosen.ok && chosen.said.startsWith(`${platform} `)) {
     return { image, layers: chosen.said.split(' ')[1] ?? '', save: ['save', '--platform', platform, image] };

@@ -2,8 +2,8 @@ import { isIpv6 } from '#compiler/contract/address.ts';
 import { quote } from '../ssh/quote.ts';
 
 /**
- * Looks up all names at the same time, because an unknown one may take as long as the name server allows.
- * @param asked address of the machine, whose version of IP the answers have
+ * Resolves all names in parallel, because an unknown name may take as long as the name server's timeout.
+ * @param asked the machine's address; it decides between IPv4 and IPv6 answers
  */
 export const lookUpCommand = (names: readonly string[], asked: string): string =>
   `sh -c ${quote(SCRIPT)} ${isIpv6(asked) ? 'ahostsv6' : 'ahostsv4'} ${names.map(quote).join(' ')}`;
@@ -11,8 +11,8 @@ export const lookUpCommand = (names: readonly string[], asked: string): string =
 const SCRIPT = 'for name; do echo "$name $(timeout 4 getent "$0" -- "$name" | head -n 1)" & done; wait';
 
 /**
- * Returns the address of each name that was found.
- * @param asked address of the machine; some machines call themselves 127.0.1.1 in /etc/hosts
+ * Returns the address of each name that was resolved.
+ * @param asked the machine's address. It replaces a loopback answer: some machines map their own name to 127.0.1.1
  */
 export const parseLookUp = (text: string, asked: string): ReadonlyMap<string, string> =>
   new Map(

@@ -1,16 +1,15 @@
 import type { Known } from '../world/world.ts';
 
-/** One machine, as SSH shows it. */
+/** The StarRocks processes and the basic facts of one machine, read over SSH. */
 export interface MachineSeen {
   /** Answers of probe.sh about the kernel, memory and clock; '?' if the machine could not tell. */
   readonly facts: Readonly<Record<string, string>>;
   /** Every FE, BE and CN that runs there. */
   readonly nodes: readonly RunningNode[];
-  /** False if the user is not root, so that StarRocks may run there unseen. */
+  /** Whether the inventory ran as root. If not, it may have missed StarRocks processes. */
   readonly root: boolean;
 }
 
-/** By address. */
 export type MachinesSeen = Readonly<Record<string, Known<MachineSeen>>>;
 
 export interface RunningNode {
@@ -25,12 +24,12 @@ export interface RunningNode {
   readonly conf: string | null;
   readonly env: Readonly<Record<string, string>>;
   readonly limits: { readonly nofile: string; readonly nproc: string };
-  /** Numbers of its user and group, `998:998`; '' if the machine did not tell. */
+  /** The process's user and group ids, as `998:998`; '' if unknown. */
   readonly user: string;
-  /** CPUs and NUMA nodes to which it is bound, `0-15`; '' for all. */
+  /** The CPUs and NUMA nodes that the process is bound to, as `0-15`; '' for all. */
   readonly cpuset: string;
   readonly memory_nodes: string;
-  /** The metadata folder of an FE, as the process sees it, with bytes. */
+  /** The metadata folder of an FE as the process sees it, with the free and total bytes of its disk. */
   readonly meta: { readonly path: string; readonly free: number; readonly total: number } | null;
 }
 
@@ -41,7 +40,7 @@ export interface ContainerSeen {
   readonly network: string;
   /** Path on the machine by path in the container. */
   readonly mounts: Readonly<Record<string, string>>;
-  /** Variables that a person gave to the container. Those that it has from its image are left out. */
+  /** The variables that were set for the container, without those from its image. */
   readonly env: Readonly<Record<string, string>>;
   /** Entries of the container's /etc/hosts that `docker run --add-host` added. */
   readonly extra_hosts: readonly (readonly [name: string, address: string])[];

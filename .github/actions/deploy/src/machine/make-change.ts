@@ -19,6 +19,6 @@ function words(change: Change): readonly string[] {
   }
 }
 
-/** The command line that makes one change. Its script is constant, and the values are its arguments. */
+/** Returns the command that applies one fix to a machine. The script is constant; values are passed as arguments. */
 export const makeChangeCommand = (change: Change): string =>
   ['sh', '-c', quote(shortScript(makeChangeScript)), MAKES_CHANGE, ...words(change).map(quote)].join(' ');

@@ -13,13 +13,13 @@ export interface FeMachine {
   readonly connection: Pick<LongConnection, 'attach'>;
 }
 
-/** The login shell may print something before it. */
+/** Marks the start of the archive, because the login shell may print text before it. */
 const FIRST_LINE = Buffer.from('\nstarrocks-ha image\n');
 
 /**
  * Yields an image of the FE's metadata as a tar archive.
- * @param number of the image, as an observation has it
- * @throws DeployError, at the latest after the last byte, if the archive is not whole
+ * @param number the image's number, from an observation
+ * @throws DeployError, at the latest after the last byte, if the archive is incomplete
  */
 export async function* readImage(machine: FeMachine, number: number): AsyncGenerator<Buffer> {
   const output = new PassThrough();
@@ -43,12 +43,12 @@ export async function* readImage(machine: FeMachine, number: number): AsyncGener
   }
 }
 
-/** Where the image of a backup comes back: beside the FE's metadata, where nothing mounts it. */
+/** Returns the folder for the metadata image of a backup: next to the FE's metadata, where no container mounts it. */
 export const imageFolder = (host: CompiledHost, backup: string): string => `${feFolder(host, 'meta')}.backup-${backup}`;
 
 /**
- * Unpacks an archive of `readImage` into a new folder, which gets its name only when it is whole.
- * @throws DeployError, or what reading the archive throws
+ * Unpacks an archive from `readMetadataImage` into a new folder, which gets its final name only when it is complete.
+ * @throws DeployError, or any error from reading the archive
  */
 export async function writeImage(machine: FeMachine, folder: string, archive: AsyncIterable<Buffer>): Promise<void> {
   const { input, succeeded } = await started(machine, ['write', folder], new PassThrough().resume());

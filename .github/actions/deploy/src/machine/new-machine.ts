@@ -6,7 +6,7 @@ export interface NewMachine {
   readonly isRoot: boolean;
   /** May the user become root without a password? */
   readonly sudo: boolean;
-  /** Free bytes by the place where a disk is mounted. */
+  /** Free bytes by mount point. */
   readonly free: ReadonlyMap<string, number>;
 }
 
@@ -17,7 +17,7 @@ echo "disks $(${DISKS_COMMAND})"`;
 /** Changes nothing on the machine. */
 export const newMachineCommand = `sh -c ${quote(SCRIPT)}`;
 
-/** @returns null if the answer is none, as where a login shell only says which user to take */
+/** @returns null if the command did not run, as when a login shell only prints which user to log in as */
 export function parseNewMachine(text: string): NewMachine | null {
   const uid = /^uid (\d+)$/m.exec(text)?.[1];
   if (uid === undefined) return null;
@@ -28,5 +28,5 @@ export function parseNewMachine(text: string): NewMachine | null {
   };
 }
 
-/** Cloud images let root in only to say who may log in. */
+/** Returns the user from the message with which cloud images refuse a login as root. */
 export const otherUser = (text: string): string | undefined => /log ?in as the user "([\w.-]+)"/i.exec(text)?.[1];

@@ -29,7 +29,7 @@ const of = (folders: readonly { readonly use: string; readonly host: string }[],
 export const stateFolder = (host: CompiledHost, name: ServiceName): string =>
   `${host.deploy_dir}/state/${name.replace('starrocks-', '')}`;
 
-/** Beside the metadata that an FE would have (`feSources` in the compiler). */
+/** The folder is next to where an FE's metadata would be (`feSources` in the compiler). */
 const stateCopyWithoutFe = ({ deploy_dir, fe_meta }: CompiledHost): string =>
   fe_meta === undefined ? `${deploy_dir}/data/fe/state` : `${fe_meta}.state`;
 
@@ -51,7 +51,7 @@ export function observeArguments(host: CompiledHost, before: SeenBefore): string
     host.deploy_dir,
     ...(before.docker.known ? ['again'] : []),
     'fe',
-    // Ask also on a machine without an FE: the metadata of an FE that it once had forbids founding a cluster there.
+    // Check machines without an FE too: metadata from an earlier FE forbids founding a cluster there.
     host.fe === null ? (host.fe_meta ?? `${host.deploy_dir}/data/fe/meta`) : one(of(host.fe.folders, 'meta')),
     stateFolder(host, 'starrocks-fe'),
     host.fe === null ? stateCopyWithoutFe(host) : one(of(host.fe.folders, 'state-copy')),
@@ -82,9 +82,9 @@ export const observeCommand = (host: CompiledHost): string =>
   ].join(' ');
 
 /**
- * Reads the answer of observe.sh.
- * @param asked time of the question in milliseconds since the epoch, by the runner's clock; the answer has just arrived
- * @param before the same value as for observeArguments
+ * Parses the output of observe.sh. Call it as soon as the output has arrived.
+ * @param asked when the command was sent, in milliseconds since the epoch by the runner's clock
+ * @param before the same value as for `observeArguments`
  * @throws DeployError E_SUDO, E_OBSERVE, E_LOGIN_SHELL, E_TOOLS, E_PERMISSION
  */
 export function parseObservation(
@@ -172,8 +172,8 @@ function keepalivedOf(text: string): Pick<HostWorld, 'keepalived'> {
 const DAY_SECONDS = 86_400;
 
 /**
- * @param text `due` and the boot id when it was planned, or `done` and the time; then the boot id of now
- * @param clock of the machine, in seconds
+ * @param text `due` and the boot id when the reboot was planned, or `done` and the time; then the current boot id
+ * @param clock the machine's time, in seconds
  */
 function rebootOf(text: string, clock: number): Pick<HostWorld, 'reboot'> {
   const [word, value, boot] = text.split(' ');
@@ -182,9 +182,9 @@ function rebootOf(text: string, clock: number): Pick<HostWorld, 'reboot'> {
 }
 
 /**
- * How far the machine's clock is off in milliseconds, less the time that the answer took: a slow machine has no wrong
- * clock.
- * @param clock time on the machine in milliseconds, rounded down to a whole second
+ * Returns the machine's clock skew in milliseconds, less the round trip, so that a slow answer does not look like a
+ * wrong clock.
+ * @param clock the machine's time in milliseconds, rounded down to a whole second
  */
 const skew = (clock: number, asked: number, received: number): number =>
   Math.max(0, clock - received) + Math.min(0, clock + 1000 - asked);
@@ -243,8 +243,9 @@ const named = (text: string): [string, string] => {
 };
 
 /**
- * While a container keeps an older definition, docker-compose.yml has that (definitions.sh).
- * @param definitions SHA-256 of that file, of the compiled one whose place it takes, and of .env
+ * While a container keeps an older definition, docker-compose.yml holds that definition (definitions.sh). This reports
+ * such a file with the hash of the compiled file that it replaces.
+ * @param definitions the SHA-256 of that file, of the compiled file, and of .env
  */
 function asCompiled(files: Record<string, string>, definitions: string): Record<string, string> {
   const [kept, compiled] = definitions.match(/^[0-9a-f]{64}/gm) ?? [];

@@ -16,13 +16,13 @@ export type Question =
   | { readonly kind: 'tcp'; readonly address: string; readonly port: number }
   /** Can this machine reach the registry of the image? */
   | { readonly kind: 'registry'; readonly image: string }
-  /** The facts that conditions ask for: those that this task needs, or all. */
+  /** The facts that conditions need: those for the task in `before`, or all. */
   | {
       readonly kind: 'machine';
       readonly address: string;
       readonly folder: string;
       readonly before?: Task;
-      /** All machines of a cluster that calls them by names. */
+      /** The names of all machines, if the cluster addresses them by name. */
       readonly names?: readonly string[];
     };
 
@@ -65,16 +65,16 @@ const words = (question: Question): string[] => {
   }
 };
 
-/** A deploy asks nothing about a condition that every observation shows already. */
+/** Returns the facts to ask for before a task. Skips conditions that every observation already covers. */
 const factsBefore = (task?: Task): string[] => [
   ...commandsOf(CONDITIONS.filter(one => task === undefined || (one.asks !== null && needs(task, one)))).keys(),
 ];
 
-/** By the name of the fact, which several conditions may ask for. */
+/** Returns the shell commands by fact name. Several conditions may ask for the same fact. */
 const commandsOf = (conditions: typeof CONDITIONS): ReadonlyMap<string, string> =>
   new Map(conditions.flatMap(({ asks, fixAsks }) => Object.entries({ ...asks, ...fixAsks })));
 
-/** Each condition brings its own commands: `fact_NAME` prints the fact NAME. */
+/** probe.sh, preceded by the conditions' commands: the function `fact_NAME` prints the fact NAME. */
 export const script = [
   ...[...commandsOf(CONDITIONS)].map(([name, command]) => `fact_${name}() {\n  ${command}\n}\n`),
   probeScript,

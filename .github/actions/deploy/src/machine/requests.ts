@@ -21,30 +21,35 @@ import rebootScript from './reboot.sh';
 /** Operations that a session carries out, for which the machine's lock is needed. */
 export type OnMachine = Exclude<MachineOperation, { readonly kind: 'tryVolume' }>;
 
-/** The inputs of requests besides the operation. */
+/** The data that requests need besides the operation itself. */
 export interface Deployed {
   readonly cluster: ClusterJson;
   /** The host's compiled files by path. */
   readonly files: ReadonlyMap<string, Buffer>;
   readonly owner: Omit<LockOwner, 'since'>;
   readonly repository: string;
-  /** Values for conf files by the run's environment variables. */
+  /** Secret values, by the name of their environment variable. */
   readonly service_secrets?: Readonly<Record<string, string>>;
 }
 
-/** For the command of a person before a reboot, for example an upgrade of all packages. */
+/** The timeout for the user's command before a reboot, such as an upgrade of all packages. */
 export const COMMAND_SECONDS = 1800;
 /** StarRocks itself ends an FE 60 s after the beginning of its graceful exit (max_graceful_exit_time_second). */
 const GRACEFUL_EXIT_SECONDS = 90;
 
-/** A request to copy data ends after so many seconds, and the next one goes on. So a machine is soon free if its run dies. */
+/**
+ * A request to copy data returns after this many seconds, and the next one continues. This frees the machine soon if
+ * the run dies.
+ */
 const SLICE_SECONDS = '20';
 
-/** Whether the operation is about data that moves. A copy takes many requests. */
+/** Whether the operation belongs to a move of data folders. A copy takes many requests. */
 export const movesData = ({ kind }: OnMachine): boolean =>
   kind === 'copyData' || kind === 'moveData' || kind === 'leaveData';
 
-/** A BE must be back before StarRocks copies its tablets elsewhere, and it needs time to start. */
+/**
+ * How long a BE may be down: it needs time to start, and must be back before StarRocks copies its tablets elsewhere.
+ */
 const downSeconds = ({ be_awaited_seconds: awaited = BE_AWAITED_SECONDS }: ClusterJson): number =>
   Math.round(awaited * 0.7);
 
@@ -134,7 +139,7 @@ const words: { readonly [Kind in OnMachine['kind']]: Words<Kind> } = {
   endReboot: () => [],
 };
 
-/** Scripts with operations that a session does not have from its beginning. */
+/** Scripts that a session does not start with; they are sent along with the operation that needs them. */
 const LATER = [moveDataScript, notesScript, rebootScript];
 
 /** Translates an operation into what session.sh reads. */
@@ -156,13 +161,13 @@ function secretsOf(name: ServiceName, host: CompiledHost, { service_secrets = {}
   return Buffer.from(lines.join(''));
 }
 
-/** Returns docker's settings with the login for the registry of an image; empty if the run has none. */
+/** Returns a Docker config.json with the login for the image's registry; empty if the run has no such login. */
 export function dockerConfig(
   image: string,
   { cluster: { registry_login: login }, service_secrets = {} }: Deployed,
 ): Buffer {
   const [first = '', ...more] = image.split('/');
-  // Docker takes the first part for a registry if it looks like one.
+  // Docker treats the first part as a registry if it looks like a host name.
   const registry = more.length > 0 && /[.:]|^localhost$/.test(first) ? first : 'docker.io';
   if (login === undefined || login.registry !== registry) return Buffer.alloc(0);
   const auth = Buffer.from(`${login.user}:${service_secrets[login.password_env] ?? ''}`).toString('base64');
@@ -180,7 +185,7 @@ const foldersOf = (host: CompiledHost, name: ServiceName) =>
 export const feFolder = ({ fe }: CompiledHost, use: 'meta' | 'state-copy'): string =>
   fe?.folders.find(folder => folder.use === use)?.host ?? '';
 
-/** `<folder in the container> <folder on the machine>` of everything that the service must find again. */
+/** Returns `<folder in the container> <folder on the machine>` for each folder with the service's persistent data. */
 function dataMounts(host: CompiledHost, name: ServiceName): string[] {
   const data = foldersOf(host, name).filter(({ use }) => use === 'meta' || use === 'storage');
   const tool = host.tools?.find(one => one.name === name);
@@ -190,7 +195,7 @@ function dataMounts(host: CompiledHost, name: ServiceName): string[] {
   ];
 }
 
-/** The folders of the second copy of the FE list: on a machine without an FE, they are beside the data of its BEs. */
+/** Returns the folders for the second copy of the FE list. Without an FE, they are next to the data of the BEs. */
 const copiesOf = ({ fe, be }: CompiledHost): string[] =>
   (fe === null ? be : [fe]).flatMap(({ folders }) =>
     folders.filter(folder => folder.use === 'state-copy').map(folder => folder.host),

@@ -15,7 +15,7 @@ interface Target {
 
 const LAYERS = '{{json .RootFS.Layers}}';
 const PLATFORM = '{{.Server.Os}}/{{.Server.Arch}}';
-/** Each reads gigabytes from the runner's disk. */
+/** Each transfer reads gigabytes from the runner's disk. */
 const AT_ONCE = 4;
 
 /** Sends images of this runner to machines that reach no registry. */

@@ -21,7 +21,7 @@ import { COMMAND_SECONDS, type Deployed, exitSeconds, movesData, type OnMachine,
 import sessionScript from './session.sh';
 
 export interface SessionContext extends Deployed {
-  /** They are struck out of everything that the machine prints. */
+  /** Values to redact from all output of the machine. */
   readonly secrets: readonly string[];
   readonly counters: Counters;
   /** The first observation of this machine in this run. */
@@ -38,21 +38,21 @@ export interface Session {
     | { readonly locked: false; readonly owner: LockOwner | null }
   >;
   observe(): Promise<HostWorld>;
-  /** @param told gets how far a long operation is: `41 % of 120 GB` */
+  /** @param told receives the progress of a long operation, such as `41 % of 120 GB` */
   run(operation: OnMachine, told?: (progress: string) => void): Promise<void>;
   /** Runs the operation and observes the machine without another round trip; null if the observation did not arrive. */
   runAndLook(operation: OnMachine, told?: (progress: string) => void): Promise<HostWorld | null>;
   logs(service: ServiceName, lines: number): Promise<string>;
   /** Keeps the text in the machine's history, which holds the newest fifty, and ends the session. */
   record(text: string): Promise<void>;
-  /** Tells the Prometheus of this machine when the last backups were made. */
+  /** Writes the times of the last backups for the Prometheus on this machine. */
   writeBackups(text: string): Promise<void>;
   /** Ends the session and releases the lock. */
   close(): Promise<void>;
 }
 
 const PARTS = [filesScript, definitionsScript, containersScript, sessionScript];
-/** Functions for all operations, and then the loop that calls them. */
+/** The functions of all operations, including those sent on demand, followed by the loop that calls them. */
 export const SOURCE = `${moveDataScript}${notesScript}${rebootScript}${PARTS.join('')}`;
 /** unlock.sh recognises a session by the first line. */
 export const SCRIPT = `# session.sh NONCE\n${shortScript(PARTS.join(''))}`;
@@ -134,7 +134,7 @@ export async function openSession(
     },
     runAndLook: async (operation, told) => {
       const done = begin(await requestOf(operation, host, context), operation, told);
-      // Its next part would come behind this question.
+      // A copy takes many requests, and the observation would run between two of them.
       if (movesData(operation)) await done;
       const seen = observe().catch(() => null);
       await done;

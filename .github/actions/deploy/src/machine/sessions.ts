@@ -17,7 +17,7 @@ const REBOOT_POLL_MS = 2000;
 /** Other machines of the same wave may take minutes, and an older observation would be out of date by then. */
 const FRESH_MS = 1000;
 
-/** The state of a machine right after the operation that began last there. */
+/** The state of a machine right after the operation that was started last on it. */
 interface AfterOperation {
   readonly operation: OnMachine;
   /** null if the operation still runs, or if the machine was not observed after it. */
@@ -81,7 +81,10 @@ export class Sessions {
     }
   }
 
-  /** Carries out one operation, and observes the machine in the same exchange if `then` says so. @throws DeployError */
+  /**
+   * Runs one operation. If `then` is `observe`, also observes the machine in the same round trip.
+   * @throws DeployError
+   */
   async run(operation: OnMachine, then: 'more' | 'observe', told?: (progress: string) => void): Promise<void> {
     const { host: address } = operation;
     const there = this.#open.get(address);
@@ -99,7 +102,7 @@ export class Sessions {
       this.#after.set(address, { operation, machine, at: performance.now() });
   }
 
-  /** The machine then finds the image when it is to pull it. */
+  /** Sends the image over SSH, so that the pull that follows finds it on the machine. */
   async #sendImage(image: string, host: CompiledHost): Promise<void> {
     const connection = this.#connections.reached(host.address);
     const limitSeconds = this.#context.cluster.timeouts.pull;

@@ -86,7 +86,7 @@ export function beOf(text: string, host: CompiledHost): [ServiceName, BeData] {
   ];
 }
 
-/** @param ids cluster id of each storage folder, in the order of the service; `-` if it has none */
+/** @param ids the cluster id in each storage folder, in the service's order; `-` for a folder without one */
 function lostFolders(text: string, ids: readonly string[], be: BeService | undefined): LostFolder[] {
   const lines = (word: string) => [...text.matchAll(new RegExp(`^${word} (/.+)$`, 'gm'))].map(([, path = '']) => path);
   const carried = new Set(lines('carried').map(path => basename(path)));
@@ -96,12 +96,12 @@ function lostFolders(text: string, ids: readonly string[], be: BeService | undef
     .map(({ host: path }) => ({ path, unmounted: unmounted.includes(path) }));
 }
 
-/** The changes of one hour are soon copied. */
+/** A copy that is at most an hour behind catches up quickly. */
 const NEAR_SECONDS = 3600;
 
 /**
- * @param text for each copy, its folder after `copy`, and the note there (move-data.sh)
- * @param clock of the machine, in seconds
+ * @param text for each copy, a line `copy <folder>` followed by that folder's progress file (move-data.sh)
+ * @param clock the machine's time, in seconds
  */
 export function copiesOf(text: string, clock: number): Pick<HostWorld, 'copies'> {
   const copies = text.split(/^copy /m).flatMap((part): DataCopy[] => {

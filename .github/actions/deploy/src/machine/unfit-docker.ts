@@ -7,24 +7,23 @@ interface Unfit {
   readonly fix: string;
 }
 
-/** Answers about a machine's Docker. */
 export interface DockerFacts {
   /** DockerRootDir, Name, OperatingSystem and SecurityOptions of `docker info`, a line each. */
   readonly info: string;
   /** The machine's own name. */
   readonly hostname: string;
-  /** Where the command docker finds its daemon: `unix:///var/run/docker.sock`. */
+  /** The daemon that the docker command talks to, such as `unix:///var/run/docker.sock`. */
   readonly endpoint: string;
-  /** Containers of this cluster have run there: it is fit, whatever else it is. */
+  /** Whether a StarRocks container has already started there. If so, the kind of Docker is not checked. */
   readonly proven: boolean;
 }
 
 const INSTALL = 'Install Docker Engine there: https://docs.docker.com/engine/install/';
 
-/** Where the snap may look. Everything else of the machine is hidden from it. */
+/** The only folders that Docker from a snap can see. */
 const SEEN_BY_SNAP = /^\/(home|media|mnt|run\/media|var\/snap\/docker)\//;
 
-/** The folder of images names the kind of Docker as well as its own options do. */
+/** Each kind is recognised by its data folder or by its options in `docker info`. */
 const KINDS: readonly { readonly sign: RegExp; readonly unfit: (host: CompiledHost) => Unfit | null }[] = [
   {
     sign: /\/var\/snap\//,
@@ -65,12 +64,12 @@ const KINDS: readonly { readonly sign: RegExp; readonly unfit: (host: CompiledHo
   },
 ];
 
-/** Returns why the Docker that answered cannot run the services of this machine; null if nothing speaks against it. */
+/** Returns why this Docker cannot run the machine's services; null if no reason is known. */
 export function unfitDocker(host: CompiledHost, { info, hostname, endpoint, proven }: DockerFacts): Unfit | null {
   const kind = proven ? undefined : KINDS.find(({ sign }) => sign.test(info));
   if (kind !== undefined) return kind.unfit(host);
   const [, name = ''] = /^name (.+)$/m.exec(info) ?? [];
-  // Behind a local socket, another name proves nothing: a daemon may have a hostname of its own.
+  // With a local socket, a different name proves nothing: a daemon may have its own hostname.
   if (/^(unix:|$)/.test(endpoint) || name === '' || hostname === '' || name === hostname) return null;
   return {
     reason: `the command docker reaches the Docker of another machine, ${name}`,

@@ -3,7 +3,7 @@ import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.t
 import { containersOf } from '../world/place.ts';
 import type { Action, Step } from '../world/step.ts';
 
-/** One thing that may be done to a service. When it happens and what it replaces needs no approval. */
+/** An action that a run may take on a service. Its timing and the definition that it replaces need no approval. */
 export interface ApprovedStep {
   readonly host: string | null;
   readonly service: ServiceName | null;
@@ -46,7 +46,7 @@ export const planDigest = (desired: ClusterJson, waves: Waves['waves']): string 
 
 /** The steps that the approval does not cover. The wave of a step does not matter. */
 export function beyond(approval: Approval, desired: ClusterJson, steps: readonly Step[]): ApprovedStep[] {
-  // An approved outage also covers the same step without one, and a restart the same change without one.
+  // An approved outage also covers the same step without an outage. An approved restart also covers a live change.
   const approved = new Set(
     approval.steps.flatMap(step => [
       key(step),
@@ -79,8 +79,8 @@ const key = ({ host, service, action, digest, outage }: ApprovedStep): string =>
   JSON.stringify([host, service, ALIKE[action] ?? action, digest, outage]);
 
 /**
- * These steps accompany approved ones, and their number depends on the live cluster, or on secrets that the plan did not
- * know. So no approval lists them.
+ * These steps only support approved ones. Their number depends on the live cluster, or on secrets that the plan did not
+ * know, so no approval lists them.
  */
 const ATTENDANT: ReadonlySet<Action> = new Set([
   ...([

@@ -26,7 +26,7 @@ export function clientEffects(v: View, operations: readonly Operation[]): string
   ];
 }
 
-/** Says where a BE gets less than a stop that no client notices. */
+/** Returns a sentence for each reason why clients may notice the stop of this BE. */
 function cutOffWrites(v: View, node: BeNode): string[] {
   const why = whyNotBlacklisted(v, node);
   if (why !== null) return [`Writes can fail when a BE stops. It does not leave first, because ${why}.`];
@@ -49,6 +49,6 @@ function cutOffWrites(v: View, node: BeNode): string[] {
 /** StarRocks puts the replicas of a tablet on different machines (NodeSelector.chooseNodesNoLocReq). */
 const machines = (backends: readonly BeNode[]): number => new Set(backends.map(node => node.host.address)).size;
 
-/** An FE that starts forgets the others (label_keep_max_num, DatabaseTransactionMgr.removeExpiredTxns). */
+/** An FE that starts forgets older load labels (label_keep_max_num, DatabaseTransactionMgr.removeExpiredTxns). */
 const LABELS =
   'After its restart, an FE may know only the last 1,000 load labels of a database: a load that is sent again later can be stored twice.';

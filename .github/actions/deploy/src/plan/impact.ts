@@ -26,7 +26,7 @@ export interface Impact {
   readonly clients: readonly string[];
 }
 
-/** Returns one impact for each wave, in the world that the wave meets. */
+/** Returns one impact for each wave, computed from the world at the start of that wave. */
 export const impacts = (desired: ClusterJson, { waves }: Pick<Plan, 'waves'>): Impact[] =>
   waves.map(wave => during(lookAt(desired, wave.meets), wave));
 
@@ -73,7 +73,7 @@ function replicasLeft(all: number, holding: readonly BeNode[], away: readonly Be
   return Math.max(0, all - lost.reduce((sum, one) => sum + one, 0));
 }
 
-/** The same after one more machine fails. The worst machine of a location is the one with the most BEs. */
+/** Like `replicasLeft`, after one more machine fails. The worst one in a location is the one with the most BEs. */
 function worstLeft(all: number, holding: readonly BeNode[], away: readonly BeNode[]): number {
   const gone = new Set(away);
   const machines = new Map<string, BeNode[]>();

@@ -71,9 +71,9 @@ import type { View } from '../world/situation.ts';
 import type { Next } from '../world/step.ts';
 
 /**
- * The next thing to do, from one observation. It is pure, so that a plan can be shown before a run starts, and a killed run
- * is repaired by asking again. The first rule that has an answer decides. A deploy leaves for later what cannot be done now,
- * and goes on. A repair command refuses it, because nobody asked for anything else.
+ * Decides the next thing to do from one observation. It is pure, so a plan can be shown before a run starts, and a
+ * killed run is repaired by asking again. The first rule with an answer decides. A deploy postpones what it cannot do
+ * now, and goes on. A repair command refuses instead, because it has no other task.
  */
 export function next(v: View): Next {
   const { intent } = v.request;

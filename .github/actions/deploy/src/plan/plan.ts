@@ -46,7 +46,7 @@ const WAVES_EACH = 8;
 /** Returns everything that a run would do from this world; throws if the planner repeats itself. */
 export function makePlan(desired: ClusterJson, world: World, request: Request): Plan {
   const { problems, waiting, open, draining, waits, ...unfolded } = withUrgentStop(unfold(desired, world, request));
-  // Where everything that needs the uploads is left for later, a run would do them for nothing.
+  // If every change that needs the uploads is postponed, the uploads are useless.
   const isIdle = waiting.length > 0 && !open && unfolded.waves.every(isPreparation);
   const { waves, end } = isIdle ? { waves: [], end: world } : unfolded;
   const touched = new Set(waves.flatMap(wave => wave.steps.map(step => step.host)));
@@ -61,7 +61,7 @@ export function makePlan(desired: ClusterJson, world: World, request: Request): 
 
 type Unfolded = Omit<Plan, 'digest' | 'hosts'> & { readonly open: boolean };
 
-/** A refusal that follows the stop of a BE without its data must not prevent that stop: the run begins, and then fails. */
+/** Turns refusals into failures at the end of the run if the plan stops a BE without data: that stop must happen. */
 const withUrgentStop = (plan: Unfolded): Unfolded =>
   plan.waves.some(({ title }) => title === STOP_WITHOUT_DATA)
     ? { ...plan, problems: [], waiting: [...plan.waiting, ...plan.problems.map(asFailure)] }
@@ -105,7 +105,7 @@ export function unfold(desired: ClusterJson, world: World, request: Request): Un
       at = settled;
       continue;
     }
-    // The run waits for a drain after everything that the cluster does not need.
+    // The run waits for a drain only after its optional waves, so those are not left to a later run.
     const later = draining && decision.optional !== true;
     const all = rollout(withoutHeldMachines(v), decision);
     for (const { title, steps, meets } of all?.waves ?? [{ ...decision, meets: at }])

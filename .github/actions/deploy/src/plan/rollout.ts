@@ -19,8 +19,8 @@ interface Rollout {
 }
 
 /**
- * Returns this wave and those that follow it until every BE has its new definition; null if they must be decided one by
- * one. As long as all of these BEs work, no wave changes anything for the next one, so one view serves hundreds of waves.
+ * Returns this wave and all that follow until every BE has its new definition; null if they must be decided one by one.
+ * While all these BEs work, no wave affects the next one, so one view serves hundreds of waves.
  */
 export function rollout(v: View, first: Decision): Rollout | null {
   const differ = v.backends.filter(stale);
@@ -32,7 +32,7 @@ export function rollout(v: View, first: Decision): Rollout | null {
   const decisions = decisionsOver(v, differ);
   if (decisions === null) return null;
   const actions = new Set(decisions.flatMap(({ steps }) => steps.map(step => step.action)));
-  // A release change may turn back on the way.
+  // Mixed actions mean that a release change may reverse its direction midway.
   if (actions.size - Number(actions.has('readmit')) > 1) return null;
   const hosts = [v.world.hosts];
   for (const decision of decisions) hosts.push(hostsAfter(decision, v, hosts.at(-1) ?? {}));
@@ -102,7 +102,7 @@ function hostsAfter({ steps }: Decision, { desired, world }: View, before: World
   return hosts;
 }
 
-/** Returns the rows after this wave. Its BEs have those that they have at the end. */
+/** Returns the rows after this wave: each of its BEs gets its row from the end of the rollout. */
 function rowsAfter(decision: Decision, v: View, { cluster }: World, end: World): World['cluster'] {
   if (!cluster.known) return cluster;
   const keys = keysOf(decision);

@@ -10,7 +10,7 @@ export interface Bar {
   readonly action: Action;
   readonly from: number;
   readonly to: number;
-  /** The deploy would take as long without it: a longer step runs at the same time. */
+  /** A longer step runs at the same time, so this one does not add to the duration. */
   readonly beside?: true;
 }
 
@@ -62,7 +62,7 @@ const SECONDS: Readonly<Record<Action, number>> = {
   reboot: 120,
 };
 
-/** An FE that ends gracefully takes so long at least, so that load balancers notice (min_graceful_exit_time_second). */
+/** Minimum seconds of an FE's graceful exit, so that load balancers notice it (min_graceful_exit_time_second). */
 const GRACEFUL_EXIT = 15;
 
 /** The node that gets settings first is watched for three heartbeats. */
@@ -71,8 +71,8 @@ const TRIAL = 15;
 const isTrial = (one: Operation): boolean => one.kind === 'sql' && 'trial' in one.statement;
 
 /**
- * A real BE leaves for 1 s, waits 3 s for a heartbeat, and exits in 9 s. It starts sooner than an FE, but under writes its
- * replicas then need 4 to 7 s to catch up, before the next one may stop.
+ * Extra seconds of a BE's restart. A real BE takes 1 s to leave, waits 3 s for a heartbeat, and exits in 9 s. It starts
+ * faster than an FE, but under writes its replicas then need 4 to 7 s to catch up before the next BE may stop.
  */
 const BE_EXIT = 13;
 
@@ -82,7 +82,7 @@ const restartsBackend = ({ action, service }: Pick<Step, 'action' | 'service'>):
 /** Bytes that a busy machine copies in a second from one disk to another. */
 const COPIED = 100 * 2 ** 20;
 
-/** Returns the expected seconds of one step on a node with little data. Only the time of a copy is by the data. */
+/** Returns the expected seconds of one step on a node with little data. Only a copy's time depends on the data size. */
 export const expectedSeconds = ({
   action,
   service,

@@ -6,9 +6,9 @@ import { type BackendRow, containerAt, isAt, machineAt, nodeKey, type World } fr
 interface Listed {
   readonly place: Place;
   readonly row: BackendRow;
-  /** FEs that the note on its machine names. */
+  /** The FEs that a run has recorded on the BE's machine. */
   readonly noted: readonly string[];
-  /** FEs that have a manual entry for it. */
+  /** The FEs whose blacklist has a manual entry for the BE. */
   readonly listed: readonly string[];
 }
 
@@ -25,7 +25,7 @@ function* backendsOf(desired: ClusterJson, world: World, host: string | null = n
   }
 }
 
-/** The list of an FE ends with its process. */
+/** An FE loses its blacklist when its process ends. */
 const entriesFor = ({ blacklists = {}, hosts }: World, row: BackendRow) =>
   Object.entries(blacklists).flatMap(([frontend, list]) => {
     const container = containerAt(hosts, nodeKey(frontend, 'starrocks-fe'));
@@ -45,7 +45,7 @@ export function newlyBlacklisted(desired: ClusterJson, world: World, operation: 
   );
 }
 
-/** The note must name exactly the entries of runs, at every moment at which a run can be killed. */
+/** The record on the BE's machine must name exactly the entries that runs added, at every point where a run can die. */
 export function wrongBlacklistChange(desired: ClusterJson, world: World, operation: Operation): string[] {
   if (operation.kind === 'writeBlacklisted') {
     const { host, service, frontends } = operation;
@@ -64,7 +64,7 @@ export function wrongBlacklistChange(desired: ClusterJson, world: World, operati
     : ["a person's entry is removed from a blacklist"];
 }
 
-/** Returns the key of a working node that has an entry of a run; null if none has. */
+/** Returns the key of a live BE that a run has left on a blacklist; null if there is none. */
 export function leftBlacklisted(desired: ClusterJson, world: World): string | null {
   if (world.blacklists === undefined) return null;
   for (const { place, row, noted, listed } of backendsOf(desired, world))

@@ -94,7 +94,7 @@ export function explore(desired: ClusterJson, world: World, request: Request, bo
   return { states: queue.length, exhaustive, story };
 }
 
-/** The search would take the state after such a step for one that it has judged, and end as if it were complete. */
+/** The search would mistake the state after such a step for one that it has checked, and end as if it were complete. */
 const UNSEEN = 'the proof sees no effect of a step, so it cannot judge the steps after it';
 
 /** States that a run without faults reaches again and again. */
@@ -140,7 +140,7 @@ const stands = (desired: ClusterJson, { world }: State): boolean =>
 
 const READMITS: ReadonlySet<Request['intent']> = new Set(['converge', 'restart', 'reboot']);
 
-/** Returns what a run has left undone although it says `done`; null if everything is as requested. */
+/** Returns what a run has left undone although the planner says `done`; null if everything is as requested. */
 function unfinished(desired: ClusterJson, { world, memory, away }: State, request: Request): string | null {
   if (
     request.hosts === null &&

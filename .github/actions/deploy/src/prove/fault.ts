@@ -28,7 +28,7 @@ export type Fault =
   /** The node answers everybody except the leader, which still hears from all others. This ends without help. */
   | { readonly kind: 'unheard'; readonly host: string; readonly port: number };
 
-/** A world, and the hidden state of the machines that are down in it. */
+/** An observed world, and the real state of the machines that are down in it, which the planner cannot see. */
 export interface Truth {
   readonly world: World;
   readonly away: Readonly<Record<string, HostWorld>>;
@@ -137,7 +137,7 @@ function withoutRoom(world: World, desired: ClusterJson, host: string): World {
   return onHost(exited(world, host, 'starrocks-fe'), host, machine => ({ ...machine, disks: full }));
 }
 
-/** Times by the leader's clock, so far apart that the first node is unheard. `afterHeartbeats` replaces them. */
+/** Heartbeat times so far apart that a node with the first one counts as missed. `afterHeartbeats` replaces them. */
 const [LAST_BEAT, OTHERS_BEAT] = ['2026-01-01 00:00:00', '2026-01-01 00:01:00'];
 
 /** Whether the leader misses heartbeats of a node that is alive. This ends without help. */

@@ -59,7 +59,7 @@ function stopped(desired: ClusterJson, { world }: Truth, operations: readonly Op
   );
 }
 
-/** The nodes that a reboot ends, or a command of a person, for example when it updates Docker. */
+/** Returns the running nodes on a machine. A reboot ends them, and so may a person's command that updates Docker. */
 function runningOn(world: World, host: string): string[] {
   const answer = world.hosts[host];
   const containers = answer?.known === true ? answer.value.containers : [];
@@ -243,7 +243,7 @@ function wrongStart(desired: ClusterJson, { world, away }: Truth, host: string):
     const dropped = cluster?.frontends.every(row => row.host !== host || namedOtherwise(fe, row));
     return dropped ? ['an FE starts with metadata of a name that the cluster has dropped'] : [];
   }
-  // The machines' own memory counts too: a former member that lost its metadata is not a new FE.
+  // The machines' records count too: a former member that lost its metadata is not a new FE.
   const all = [
     ...Object.values(world.hosts).flatMap(one => (one.known ? [one.value.fe] : [])),
     ...Object.values(away).map(machine => machine.fe),
@@ -339,7 +339,7 @@ function wrongStatement(
       const row = rows.find(one => one.host === statement.host);
       const others = rows.filter(one => one !== row && votes(one));
       const up = others.filter(one => one.alive && one.join).length;
-      // The other one of two followers needs its vote for the drop.
+      // With only two followers, the drop needs the vote of the FE that is dropped.
       const mustRun = others.length === 1 && droppedFirst(step.operations).has(statement.host);
       return [
         ...(mustRun && row?.role === 'LEADER' ? ['the leader is dropped'] : []),

@@ -4,7 +4,7 @@ import type { Truth } from './fault.ts';
 
 type Of<Kind> = Extract<MachineOperation, { readonly kind: Kind }>;
 
-/** A container mounts what cluster.yaml names. If the data is elsewhere, a copy with every last file must be there. */
+/** A container mounts the folder that cluster.yaml names. If the data was elsewhere, a complete copy must be there. */
 export function startWithoutData(desired: ClusterJson, { world }: Truth, { host, service }: Of<'activate'>): string[] {
   const answer = world.hosts[host];
   if (answer?.known !== true || service === 'starrocks-cn') return [];
@@ -21,7 +21,7 @@ export function startWithoutData(desired: ClusterJson, { world }: Truth, { host,
   return lacking.map(({ host: path }) => `a node starts in ${path}, which lacks data of its old folder`);
 }
 
-/** Data below a disk that is not mounted is hidden later, and fills the root disk until then. */
+/** Data written below an unmounted disk's mount point fills the root disk, and is hidden once the disk is mounted. */
 export function ontoNoDisk(
   desired: ClusterJson,
   { world }: Truth,
@@ -38,7 +38,7 @@ function mountedBy({ hosts }: ClusterJson, { host, service }: Of<'activate'>): s
   return [fe, ...be].flatMap(one => (one?.name === service ? one.folders.map(folder => folder.host) : []));
 }
 
-/** The old folder is all that is left if the copy turns out to be wrong, so nothing may hide it before the node works. */
+/** The old folder is the only fallback if the copy is bad, so it must not be renamed before the node works. */
 export function oldDataInUse({ world }: Truth, { host, service, copies }: Of<'leaveData'>): string[] {
   const answer = world.hosts[host];
   if (answer?.known !== true) return [];

@@ -2,10 +2,10 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { Operation } from '../world/operation.ts';
 import type { World } from '../world/world.ts';
 
-/** They decide where a node finds its data and its peers, and it reads them only when it starts. */
+/** Settings that tell a node where its data and its peers are. It reads them only when it starts. */
 const READ_AT_START = /_port$|_dir$|_path$|^(run_mode|priority_networks|mem_limit|cluster_id)$|^[A-Z]/;
 
-/** A container may count for another definition only if its process has just got what differs. */
+/** A container may be recorded under a new digest only if its process has just received the settings that differ. */
 export function wrongSettle(
   { hosts }: ClusterJson,
   world: World,

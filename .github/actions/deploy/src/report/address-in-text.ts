@@ -1,6 +1,6 @@
 import { isIpv6 } from '#compiler/contract/address.ts';
 
-/** Whether an address, or a node's key, is a whole word there: `10.0.0.1` is in `10.0.0.1:9030`, but not in `10.0.0.12`. */
+/** Whether the address at this index is a whole word: `10.0.0.1` is in `10.0.0.1:9030`, but not in `10.0.0.12`. */
 function isWhole(text: string, address: string, at: number): boolean {
   const before = text.charAt(at - 1);
   const after = text.slice(at + address.length, at + address.length + 2);
@@ -15,9 +15,9 @@ export function addressAt(text: string, address: string): number {
   return -1;
 }
 
-/** @param by gets the place of the address in the text */
+/** Replaces each whole occurrence of an address. @param by gets its index, and returns the replacement */
 export const replaceAddress = (text: string, address: string, by: (at: number) => string): string =>
   text.replaceAll(address, (_, at) => (isWhole(text, address, at) ? by(at) : address));
 
-/** Returns the part of a text that is the same for all machines. */
+/** Removes an address from a text, so that texts about different machines can be compared. */
 export const withoutAddress = (text: string, address: string): string => replaceAddress(text, address, () => '');

@@ -28,7 +28,7 @@ export function addressRanges(addresses: readonly string[]): { readonly text: st
   });
 }
 
-/** The same as markdown for a table cell, without a line break inside a range. */
+/** Returns the ranges as markdown for a table cell, without a line break inside a range. */
 export const addressCell = (addresses: readonly string[]): string =>
   escaped(addressRange(addresses)).replaceAll('–', '&#8288;–&#8288;');
 

@@ -6,10 +6,10 @@ import { groupBy } from '../group-by.ts';
 import { visible } from '../safe-text/visible.ts';
 import { replaceAddress } from './address-in-text.ts';
 
-/** Names of what is checked besides the machines. */
+/** The `host` of checks that are about no machine: this checkout, and the repository at GitHub. */
 export const [HERE, GITHUB] = ['here', 'GitHub'] as const;
 
-/** A check with its fix as data, where that is safe. */
+/** The result of a check, with the changes that `doctor --fix` would make if it has a safe fix. */
 export interface Told extends Checked {
   readonly changes?: readonly Change[];
 }
@@ -19,7 +19,7 @@ const MARK: Record<Level, string> = { ok: 'ok     ', warn: 'warning', fail: 'FAI
 const line = (level: Level, hosts: readonly string[], what: string): string =>
   visible(`${MARK[level]} ${hosts.join(', ')}  ${what}`);
 
-/** Machines on which so much is as it should be: only a number, or what is not would drown in it. */
+/** Counts the passed checks of each machine. A list of them would hide the failed ones. */
 export function allWell(all: readonly Checked[]): string[] {
   const hosts = new Map<string, number>();
   for (const { host, level } of all) hosts.set(host, (hosts.get(host) ?? 0) + Number(level === 'ok'));
@@ -34,7 +34,7 @@ export function allWell(all: readonly Checked[]): string[] {
 export interface Alike {
   readonly one: Told;
   readonly hosts: readonly string[];
-  /** A sentence, with a title where it names no machine. */
+  /** The result as a sentence. It begins with the name of the check if it names no machine. */
   readonly text: string;
 }
 
@@ -48,8 +48,8 @@ export function alike(all: readonly Told[]): Alike[] {
 }
 
 /**
- * Lists the passed checks of this checkout, and all failed ones. The same on several machines is said once, and one command
- * writes all settings of a machine's kernel.
+ * Lists all checks of this checkout and of GitHub, and those of machines that did not pass. Machines with the same
+ * result share a line, and one command writes all kernel settings of a machine.
  */
 export function checkLines(all: readonly Told[]): string[] {
   const told = all.filter(({ level, host }) => level !== 'ok' || host === HERE || host === GITHUB);
@@ -70,7 +70,7 @@ export function checkLines(all: readonly Told[]): string[] {
   return [...found, ...blocks];
 }
 
-/** The same sentence about several machines, which stand in front of it. */
+/** Replaces the address by "the machine", so that one sentence fits several machines. */
 function aboutAny({ host, seen }: Checked): string {
   if (host === HERE || host === GITHUB) return seen;
   return replaceAddress(seen, host, at => {
@@ -80,7 +80,7 @@ function aboutAny({ host, seen }: Checked): string {
   });
 }
 
-/** Says how much was checked, and how much of it is not as it should be. */
+/** Counts all checks, and those that failed, warned or had no answer. */
 export function checksSummary(all: readonly Checked[]): string {
   const count = (level: Level) => all.filter(one => one.level === level).length;
   const hosts = new Set(all.filter(({ host }) => host !== HERE && host !== GITHUB).map(({ host }) => host)).size;

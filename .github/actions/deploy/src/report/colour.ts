@@ -1,7 +1,7 @@
 import { styleText } from 'node:util';
 import type { Severity } from '#compiler/diagnostics/diagnostic.ts';
 
-/** Decided once by the caller, which knows the terminal. */
+/** Whether to print colours. The caller decides, because it knows the terminal. */
 export type Colour = 'always' | 'never';
 
 export type Style = 'green' | 'red' | 'yellow' | 'cyan' | 'dim' | 'bold';

@@ -153,7 +153,7 @@ function hosts(all: readonly HostRow[]): Section {
   };
 }
 
-/** These settings are in no file of a machine. */
+/** Lists changes to settings of the deploy itself, which appear in no diff of a machine's files. */
 const settings = (all: readonly SettingChange[]): Section =>
   all.length === 0
     ? NO_SECTION

@@ -17,7 +17,7 @@ const name = (text: string): string =>
   (shortIpv6(text)?.replaceAll(':', '-') ?? text).replace(/[^A-Za-z0-9 .-]/g, '').slice(0, 60);
 
 /**
- * Mermaid reads a plain number as milliseconds, so that all bars would start together (seen), and shows times in the
+ * Mermaid reads a plain number as milliseconds, so that all bars would start together, and shows times in the
  * reader's time zone. So a second of the plan becomes a time of day.
  */
 const moment = (second: number): string => new Date(DAY + second * 1000).toISOString().slice(0, 19).replace('T', ' ');
@@ -54,7 +54,7 @@ export function gantt(bars: readonly Bar[]): string[] | null {
   ];
 }
 
-/** Returns the same for a terminal, one line for each step. */
+/** Draws the expected steps as bars for a terminal, one line each; [] if there are none or too many. */
 export function bars(all: readonly Bar[]): string[] {
   if (!drawable(all)) return [];
   const end = Math.max(...all.map(bar => bar.to));

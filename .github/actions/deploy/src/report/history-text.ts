@@ -19,7 +19,7 @@ export function historyText(run: AuditRecord & { readonly hosts: readonly string
     notes = [],
     interruption,
   } = run;
-  // The place of a terminal run, `user@machine`, already names the actor.
+  // For a run from a terminal, `run` is `user@machine`, which already names the actor.
   const from = where?.startsWith(`${actor}@`) === true ? [where] : [actor, where].filter(Boolean);
   const changes = uncommitted === true ? ' and changes that were not committed' : '';
   const lines = [

@@ -11,7 +11,7 @@ const list = new Intl.ListFormat('en-GB');
 
 const NAMES: Readonly<Record<StatementKind, string>> = { be_reads: 'reads', inserts: 'INSERTs', loads: 'loads' };
 
-/** Returns in one sentence what clients noticed while nodes restarted, and what nobody has tried. */
+/** Returns in one sentence what clients noticed while nodes restarted, and what was not measured. */
 export function interruptionText(found: Interruption): string {
   const clauses = [statementsText, writesText, connectionsText, frontendsText, errorText];
   return `${clauses.flatMap(clause => clause(found) ?? []).join('; ')}.`;

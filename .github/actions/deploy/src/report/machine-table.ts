@@ -7,30 +7,30 @@ import { wrapped } from './wrapped.ts';
 
 /**
  * The cost of a machine's failure. `outage`: queries fail or may fail, at least for some tables. `loads`: queries go on, and loads
- * into some tables fail. `pause`: the cluster elects a leader first. `unknown`: this look does not tell.
+ * into some tables fail. `pause`: the cluster elects a leader first. `unknown`: the cost is not known.
  */
 export type Severity = 'outage' | 'loads' | 'unknown' | 'pause' | 'none';
 
 export interface Loss {
   readonly severity: Severity;
-  /** For people, in at most 35 characters or so. */
+  /** The text of the column IF IT FAILS, in about 35 characters at most. */
   readonly why: string;
 }
 
-/** A node that gave no answer in time is `slow` while the leader hears it, and `unknown` if no leader tells of it. */
+/** A node that did not answer in time is `slow` if the leader shows it alive, and `unknown` without a leader's row. */
 export type NodeState = 'up' | 'slow' | 'unknown' | 'down';
 
 /** The BEs or the CNs of a machine. */
 export interface NodeCount {
   readonly kind: 'BE' | 'CN';
   readonly count: number;
-  /** Those that run, with the slow ones. */
+  /** The number of running nodes, including slow ones. */
   readonly alive: number;
   /** Absent unless one of them gave no answer in time. */
   readonly silent?: Extract<NodeState, 'slow' | 'unknown'>;
 }
 
-/** Whether an FE may lead although none has said so: none is known to run, and some may. */
+/** Whether a leader may exist unseen: no FE is known to run, and at least one did not answer. */
 export const isLeaderUnknown = (frontends: readonly (NodeState | MachineState['fe'])[]): boolean =>
   frontends.includes('unknown') && frontends.every(state => state === null || state === 'unknown' || state === 'down');
 
@@ -89,7 +89,7 @@ export function machineTable(
 /** Host names may be longer than the page. */
 const LONGEST_NAME = 26;
 
-/** More machines than these share lines with others that are alike. */
+/** Up to this number, each machine has its own line. */
 const ALONE = 10;
 
 function cellsOf(group: readonly [MachineState, ...MachineState[]]): string[] {

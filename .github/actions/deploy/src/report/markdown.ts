@@ -1,6 +1,6 @@
 import { shortened, visible } from '../safe-text/visible.ts';
 
-/** The JSON report has the full text. */
+/** A longer text is cut. The JSON report has it in full. */
 const longest = 2000;
 
 /**
@@ -74,7 +74,7 @@ export function alerts(kind: 'CAUTION' | 'WARNING', rank: number, all: readonly 
   };
 }
 
-/** Identifies a text about a cluster, so that the next one replaces it. The name of a cluster is `[a-z0-9-]`. */
+/** Returns the HTML comment by which the next run finds and replaces a text. The name of a cluster is `[a-z0-9-]`. */
 export const marker = (kind: 'plan' | 'drift', cluster: string): string =>
   `<!-- starrocks-ha:${kind} ${cluster.replace(/[^\w-]/g, '').slice(0, 100)} -->`;
 
@@ -121,7 +121,7 @@ export function page(given: readonly Section[], limit: number, whole: string): s
 
 interface Cut {
   readonly section: Section;
-  /** Number of lines, or NOTHING. */
+  /** The number of lines of its body that are kept, or `DROPPED`. */
   readonly kept: number;
 }
 
@@ -129,7 +129,7 @@ const NOTHING = -1;
 
 const joined = (lines: readonly string[]): string => `${lines.join('\n')}\n`;
 
-/** Returns the largest number up to `high` that fits, or NOTHING. */
+/** Returns the largest number up to `high` that fits, or `DROPPED`. */
 function most(high: number, fits: (count: number) => boolean): number {
   if (fits(high)) return high;
   let low = NOTHING;

@@ -82,7 +82,7 @@ function phaseOf({ waves, before, afterwards, copies }: Group): Phase {
   const seconds = waves.map(wave => Math.max(...wave.steps.map(step => step.seconds)));
   return {
     what: titleOf(waves),
-    // Their order says who comes first.
+    // With several waves, the hosts keep the order in which their turn comes.
     hosts: waves.length > 1 ? hosts : hosts.toSorted(inOrder),
     reasons: [...new Set(steps.map(({ reason }) => reason))],
     steps: steps.map(({ title }) => title),

@@ -4,17 +4,17 @@ import { addressRange } from './address-range.ts';
 import { noticeNote } from './note.ts';
 import { noteOnScreen } from './note-screen.ts';
 
-/** Something that a machine lacks, and that a program may give it. */
+/** A condition that a machine does not meet, and that `doctor --fix` can fix. */
 export interface Lacking {
   readonly host: string;
   readonly found: Found & { readonly changes: readonly Change[] };
 }
 
-/** Returns what can be done about these results without harm to what else runs there. */
+/** Returns the results that have a safe fix, which harms nothing else on the machine. */
 export const lackingOn = (host: string, all: readonly Found[]): Lacking[] =>
   all.flatMap(found => (found.changes === undefined ? [] : [{ host, found: { ...found, changes: found.changes } }]));
 
-/** Names each change once, with its machines where these are not all: the question below it is about nothing else. */
+/** Lists the changes that the user is asked to confirm. A change names its machines unless it is for all of them. */
 export function preparationText(all: readonly Lacking[]): string[] {
   const machines = addressRange(hostsOf(all));
   const lines = new Map<string, string[]>();

@@ -19,7 +19,7 @@ export interface ProgressView {
   tick(): void;
   /** Prints a permanent line above the view. */
   print(line: string): void;
-  /** Removes the view while somebody is asked. Returns how to show it again, with the lines that were printed meanwhile. */
+  /** Hides the view during a question. The result shows it again, with the lines that were printed meanwhile. */
   hide(): () => void;
   /** Removes the view, so that the terminal looks like a log. */
   done(): void;

@@ -5,7 +5,7 @@ import { fitting, lineOf, ruleOf, tableWidth, width } from './table.ts';
 /** The values of a row as text; null for NULL. */
 type Row = readonly (string | null)[];
 
-/** A column that does not fit as a whole keeps at least this. */
+/** A column that is too wide keeps at least this many characters. */
 const LEAST = 16;
 
 /** A result that is printed in parts. */
@@ -18,9 +18,9 @@ export interface ResultTable {
 const shown = (value: string | null): string => visible(value ?? 'NULL');
 
 /**
- * Chooses how a person reads a result best.
+ * Chooses the layout of a result: a table, one line for each column, or plain text.
  * @param first the first rows, which decide how wide the columns are
- * @param isAll whether there are no others
+ * @param isAll whether these are all rows
  * @param room width of the terminal in characters
  */
 export function resultTable(
@@ -74,7 +74,7 @@ export function vertical(names: readonly string[]): ResultTable {
   return { head: '', rows: rows => rows.map(one).join(''), foot: '' };
 }
 
-/** A plan, or a text, is read best without a frame. */
+/** A single wide column, such as the result of EXPLAIN, is easier to read without a frame. */
 const plain = (names: readonly string[]): ResultTable => ({
   head: `${names.map(visible).join('')}\n`,
   rows: rows => rows.map(([value]) => `${(value ?? 'NULL').split('\n').map(visibleLine).join('\n')}\n`).join(''),

@@ -1,9 +1,9 @@
 import { visible, visibleJson } from '../safe-text/visible.ts';
 
-/** Null for NULL. */
+/** The values of a row as text; null for NULL. */
 type Row = readonly (string | null)[];
 
-/** As the mysql client escapes them between tabs. */
+/** The escapes that the mysql client uses in tab-separated output. */
 const ESCAPED = new Map([
   ['\\', '\\\\'],
   ['\t', '\\t'],
@@ -23,7 +23,7 @@ export const tabbed = (row: Row): string =>
     )
     .join('\t')}\n`;
 
-/** Two columns may have one name. */
+/** Numbers repeated column names, which would overwrite each other in JSON. */
 function uniqueNames(names: readonly string[]): string[] {
   const unique = new Set<string>();
   for (const name of names) {

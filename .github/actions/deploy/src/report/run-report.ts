@@ -100,9 +100,9 @@ export interface RunReport {
   readonly headline?: string;
   /** The question before this runs; absent if the verb's own question fits. */
   readonly question?: string;
-  /** `restore`: the table that has a whole restored one beside it, as `sales.orders`. */
+  /** `restore`: the existing table beside which a complete copy was restored, such as `sales.orders`. */
   readonly beside?: string;
-  /** A backup or a restore has done its steps, and left something to a person. */
+  /** A backup or a restore has done its steps, but a person still has to finish something. */
   readonly undone?: true;
   /** The release that an upgrade or a downgrade leaves; absent if none does. */
   readonly from_version?: string;
@@ -132,7 +132,7 @@ export interface RunReport {
   /** Rows of SHOW FRONTENDS and SHOW BACKENDS with StarRocks' own columns; [] if no FE answered. */
   readonly frontends: readonly Readonly<Record<string, string>>[];
   readonly backends: readonly Readonly<Record<string, string>>[];
-  /** The same for SHOW COMPUTE NODES; absent if there are none. */
+  /** Rows of SHOW COMPUTE NODES; absent if there are none. */
   readonly compute_nodes?: readonly Readonly<Record<string, string>>[];
   /** Prometheus, Alertmanager and Grafana, with URL and state; absent if cluster.yaml declares none. */
   readonly tools?: readonly Readonly<Record<string, string>>[];

@@ -38,7 +38,7 @@ interface Page {
   readonly machines: readonly MachineState[];
   /** The most important first: the last ones may not fit. */
   readonly notes: readonly Note[];
-  /** Where everything stands that is left out here. */
+  /** The last line, which says where to find what the screen leaves out. */
   readonly more: string;
 }
 
@@ -60,7 +60,7 @@ export function screen(report: RunReport, colour: Colour): string {
   );
 }
 
-/** The same for a change that no machine has been asked about. */
+/** Returns the review of a change on one screen. A review asks no machine. */
 export function reviewScreen({ cluster, headline, ...review }: Review, colour: Colour): string {
   const waves = review.waves.map(wave => ({ ...wave, steps: wave.steps.map(plannedStep) }));
   const notes = [
@@ -75,7 +75,7 @@ export function reviewScreen({ cluster, headline, ...review }: Review, colour: C
 
 const effectsOf = (waves: readonly WaveReport[]): Note[] => {
   const failures = [...new Set(waves.flatMap(({ impact }) => impact?.next_failure ?? []))];
-  // One wave may risk what another one risks besides more.
+  // The sentence of one wave may be a part of another wave's sentence. Only the longer one stays.
   const isPart = (text: string) => (other: string) =>
     other !== text && other.toLowerCase().includes(text.toLowerCase().replace(/\.$/, ''));
   return [...failures.filter(text => !failures.some(isPart(text))), ...clientText(waves)].map(warningNote);

@@ -58,7 +58,7 @@ export function summary(report: RunReport, limit = SUMMARY_LIMIT): string {
   return page(sections, limit, 'the log of this step has all');
 }
 
-/** As the comment on a pull request marks the same plan. */
+/** Returns the emoji of the heading. A plan gets 📝, as in the comment on a pull request. */
 function markOf({ outcome, waiting, steps }: RunReport): string {
   if (isBad(outcome)) return '❌';
   if (waiting !== undefined) return '⏸️';

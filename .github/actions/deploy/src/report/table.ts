@@ -45,6 +45,6 @@ export function mysqlTable(rows: readonly Readonly<Record<string, string>>[]): s
 export const ruleOf = (widths: readonly number[]): string =>
   `+${widths.map(columns => '-'.repeat(columns + 2)).join('+')}+`;
 
-/** Returns a row of such a table. */
+/** Returns one row of a table whose columns have these widths. */
 export const lineOf = (cells: readonly string[], widths: readonly number[]): string =>
   `|${widths.map((columns, at) => ` ${padded(cells[at] ?? '', columns)} `).join('|')}|`;

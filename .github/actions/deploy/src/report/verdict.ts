@@ -84,7 +84,7 @@ export function verdict(report: RunReport): string {
       return `${cluster} was not checked: another run is changing it.`;
     case 'refused':
     case 'failed':
-      // Why they do not is told with each machine.
+      // The notes about each machine say why its nodes do not run.
       return VERBS[mode].kind === 'observe' && !nodes.allRun
         ? `${cluster}: ${leaderless(report)}${nodes.text}`
         : `${failureTitle(report)}: ${because(report, failureTitle(report))}`;
@@ -135,7 +135,7 @@ function nodesOf({ machines, frontends, backends, compute_nodes = [] }: RunRepor
     machines
       ?.filter(one => one.fe === state || nodeCounts(one).some(({ silent }) => silent === state))
       .map(({ address }) => address) ?? [];
-  // Nodes of which nothing is known may run too.
+  // Nodes in an unknown state may be running, so the count is of those that answer.
   const verb = having('unknown').length > 0 ? 'answer' : 'run';
   const slow = having('slow').length > 0 ? ` Slow to answer: ${addressRange(having('slow'))}.` : '';
   return { allRun: isWhole && slow === '', text: `${isWhole ? 'all ' : ''}${all} ${verb}${where}.${slow}` };

@@ -42,8 +42,8 @@ export async function fileOfCommit(clone: string, commit: string, path: string):
 }
 
 /**
- * Returns the commit into which the checked-out commit merges `head`, as GitHub's trial merge does; null if it is no
- * such merge.
+ * If HEAD is a merge of `head` into another commit, like GitHub's trial merge of a pull request, returns that other
+ * commit; otherwise null.
  */
 export async function mergedInto(clone: string, head: string): Promise<string | null> {
   const { exitCode, stdout } = await runProgram('git', ['rev-list', '--parents', '-n', '1', 'HEAD'], { cwd: clone });

@@ -17,7 +17,7 @@ interface Compared {
 }
 
 /**
- * Plans from generated/ of a commit to generated/ on the disk.
+ * Plans the change from generated/ at the commit `base` to generated/ on disk.
  * @throws DeployError E_BASE, E_GENERATED_BROKEN
  */
 export async function compareWith(base: string, input: Compared) {
@@ -36,7 +36,7 @@ export async function compareWith(base: string, input: Compared) {
   return { found, head, before, keys };
 }
 
-/** Reads the compiled folder of the base commit, also if the cluster's files were at another place in the repository. */
+/** Reads the compiled folder of the base commit, even if the cluster's files have moved in the repository since. */
 async function treeBefore(base: string, generated: string, cluster: string): Promise<Map<string, string>> {
   const clone = process.cwd();
   const there = await treeOfCommit(clone, base, generated);

@@ -12,7 +12,7 @@ export interface Desired {
   readonly cluster: ClusterJson;
   /** Address → path → bytes. */
   readonly files: ReadonlyMap<string, ReadonlyMap<string, Buffer>>;
-  /** Digests that earlier releases gave to containers; absent if nobody knows. */
+  /** The digests that earlier releases gave to containers; absent if unknown. */
   readonly digests?: KnownDigests;
 }
 
@@ -39,7 +39,7 @@ export async function readDesired(folder: string): Promise<Desired> {
     const others = more.length === 0 ? '' : ` (and ${more.length} more: ${more.map(one => one.message).join(' ')})`;
     throw new DeployError({ ...first, message: `${first.message}${others}` });
   }
-  // Without this file, a restart takes the place of some live changes.
+  // Without this file, some live changes become restarts.
   const digests = readDigests(await readFile(join(folder, DIGESTS), 'utf8').catch(() => ''));
   return { cluster, files: new Map(hosts.map(host => [host.address, host.files])), digests };
 }

@@ -2,7 +2,7 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import type { FoundFile } from '#compiler/stale/difference.ts';
 
-/** Reads everything under a folder except folders, by path; returns nothing if the folder does not exist. */
+/** Reads all files under a folder, by relative path. Returns an empty map if the folder does not exist. */
 export async function readTree(folder: string): Promise<Map<string, FoundFile>> {
   const entries = await readdir(folder, { withFileTypes: true, recursive: true }).catch(
     (error: NodeJS.ErrnoException) => {

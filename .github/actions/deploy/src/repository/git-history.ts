@@ -1,16 +1,16 @@
 import { basename, dirname, resolve } from 'node:path';
 import { runProgram } from '../run-program.ts';
 
-/** Returns what git prints in the folder above `generated`; null if it fails. */
+/** Runs git in the parent folder of `generated`, and returns its output; null if it fails. */
 export async function git(generated: string, ...args: string[]): Promise<string | null> {
   const answer = await runProgram('git', args, { cwd: dirname(resolve(generated)) }).catch(() => null);
   return answer?.exitCode === 0 ? answer.stdout : null;
 }
 
-/** Returns the path by which `git` knows something in the compiled folder. */
+/** Returns the path of a file in the compiled folder, relative to the folder in which `gitOutput` runs. */
 export const below = (generated: string, path: string): string => `${basename(resolve(generated))}/${path}`;
 
-/** Number of commits to read for one question at most. */
+/** The maximum number of commits that one search reads. */
 export const COMMITS = 20;
 
 /** Returns the commits that have changed this path in the compiled folder, newest first. @param how a filter of `git log` */

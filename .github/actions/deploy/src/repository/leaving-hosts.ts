@@ -7,10 +7,10 @@ import type { World } from '../world/world.ts';
 import { clusterJsonAt, commitsOf } from './git-history.ts';
 
 /**
- * Finds hosts that cluster.yaml no longer names, and services that it no longer has, as git last had them. Returns only
- * services that the cluster's rows or the machine still know, and leaves out what git does not know. A machine that only
- * watched the cluster has no rows, so the last deployed commit names it.
- * @param generated the folder of this deploy, inside a clone
+ * Finds the hosts and services that were removed from cluster.yaml, with their last definition in git. Returns only
+ * services that StarRocks' rows or the machine still show, and omits those that git does not have. A monitoring-only
+ * machine has no rows, so it is taken from the last deployed commit.
+ * @param generated the compiled folder, inside a clone
  */
 export async function leavingHosts(generated: string, desired: ClusterJson, world: World): Promise<CompiledHost[]> {
   const missing = undeclared(desired, world);
@@ -82,15 +82,12 @@ async function lookUp(
     services.be = [...services.be, ...before.be.filter(one => kept(one.name) && !known.has(one.name))];
     if (services.be.length + Number(services.fe !== null) >= wanted.length) break;
   }
-  // For a machine that stays, today's cluster.yaml says how to reach it and where its files are.
+  // For a machine that stays, the current cluster.yaml says how to reach it and where its files are.
   const host = now ?? last;
   return host === null || (services.fe === null && services.be.length === 0) ? null : { ...host, ...services };
 }
 
-/**
- * Yields the host as of the last commit, then as of before each commit that removed files of its services, newest
- * first.
- */
+/** Yields the host's definition at HEAD, then before each commit that removed one of its services, newest first. */
 async function* earlier(generated: string, address: string): AsyncGenerator<CompiledHost> {
   const removals = await commitsOf(generated, `${hostFolder(address)}/starrocks-*.env`, '--diff-filter=D');
   for (const commit of ['HEAD', ...removals.map(removal => `${removal}^`)]) {

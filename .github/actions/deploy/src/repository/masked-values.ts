@@ -8,7 +8,10 @@ import { secretVariables } from './service-secrets.ts';
 /** Masking a short value or an ordinary word, such as Java's `changeit`, would make reports and logs unreadable. */
 const CAN_BE_MASKED = /^(?=.*[^a-z]).{8,}$/;
 
-/** Returns what no report or log may show: the secrets that cluster.yaml names, as far as `env` has them, and those in conf files. */
+/**
+ * Returns the values to mask in reports and logs: the secrets in `env` that cluster.yaml names, and those in conf
+ * files.
+ */
 export function maskedValues(desired: Desired, env: Env): string[] {
   const { cluster } = desired;
   const names = new Set([cluster.password_env ?? [], ...Object.values(secretVariables(cluster))].flat());

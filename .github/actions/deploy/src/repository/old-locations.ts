@@ -4,9 +4,9 @@ import type { World } from '../world/world.ts';
 import { clusterJsonAt, commitsOf } from './git-history.ts';
 
 /**
- * Finds location labels that BEs still have, although cluster.yaml, which gave them, no longer names them. Labels that a
- * person set by SQL are not among them.
- * @param generated the folder of this deploy, inside a clone
+ * Finds the location labels that BEs still have although they were removed from cluster.yaml. Ignores labels that were
+ * set by hand with SQL.
+ * @param generated the compiled folder, inside a clone
  * @returns labels by address
  */
 export async function oldLocations(
@@ -36,7 +36,7 @@ async function gave(generated: string, address: string, label: string): Promise<
   return false;
 }
 
-/** Every release writes this in the same form, whatever else has changed in the file. */
+/** Reads only this field, which has the same form in the cluster.json of every release. */
 function locationIn(clusterJson: string, address: string): unknown {
   const json = parseJson(clusterJson);
   const hosts = typeof json === 'object' && json !== null && 'hosts' in json ? json.hosts : [];

@@ -4,12 +4,12 @@ import { parseJson } from '#compiler/contract/read-cluster-json.ts';
 import type { World } from '../world/world.ts';
 import { clusterJsonAt, commitsOf } from './git-history.ts';
 
-/** Few other lines of cluster.json have a text at this depth. */
+/** Matches the lines of variables in cluster.json. Few other lines have a string value at this depth. */
 const A_VARIABLE = '-G^    "[a-z0-9_]+": "';
 
 /**
- * Finds the global variables that cluster.yaml no longer names, with the values that it gave them.
- * @param generated the folder of this deploy, inside a clone
+ * Finds the global variables that were removed from cluster.yaml, with the values that they had there.
+ * @param generated the compiled folder, inside a clone
  */
 export async function oldVariables(generated: string, desired: ClusterJson): Promise<Pick<World, 'old_variables'>> {
   const commits = await commitsOf(generated, 'cluster.json', A_VARIABLE);

@@ -6,11 +6,11 @@ import type { World } from '../world/world.ts';
 import { commitsOf } from './git-history.ts';
 
 /**
- * Finds settings with which BEs have written data that the declared release cannot read. Looks only if the cluster is to go
- * back. A setting counts that is on now, or that cluster.yaml once had: the data stays.
- * @param generated the folder of this deploy, inside a clone
- * @param running returns the values of these settings on the BEs that run, with their names
- * @returns names of the settings
+ * Before a downgrade, finds the settings with which BEs have written data that the declared release cannot read. A
+ * setting counts if it is on now or was ever in cluster.yaml, because the data stays.
+ * @param generated the compiled folder, inside a clone
+ * @param running returns the names and values of these settings on the running BEs
+ * @returns the names of the settings; empty unless this is a downgrade
  */
 export async function oneWay(
   generated: string,

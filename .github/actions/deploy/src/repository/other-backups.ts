@@ -3,24 +3,24 @@ import { DeployError } from '../error.ts';
 import type { Env } from '../github/client.ts';
 import { secretValue } from './secret-value.ts';
 
-/** Where another cluster keeps its backups, and the way in. */
+/** The location and the keys of another cluster's backups. */
 export interface OtherBackups {
   /** `backup.location` and `cluster` of its cluster.yaml. */
   readonly location: string;
   readonly cluster: string;
-  /** The backup that is meant; '' for the newest. */
+  /** The name of the backup; '' for the newest. */
   readonly name: string;
   readonly properties: Readonly<Record<string, string>>;
   /** Values by property. */
   readonly secrets: Readonly<Record<string, string>>;
 }
 
-/** Properties that say where a bucket is, and not who asks. */
+/** Matches the properties that locate a bucket, as opposed to those for logging in. */
 const OF_PLACE = /^aws\.s3\.(endpoint|region|enable_ssl|enable_path_style_access)$/;
 
 /**
- * Reads `s3://BUCKET/FOLDER/CLUSTER[/NAME]`, and the keys for it from the environment. The service is that of this cluster's
- * backups, unless the environment names another.
+ * Parses `s3://BUCKET/FOLDER/CLUSTER[/NAME]`, and reads its keys from the environment. Uses the storage service of this
+ * cluster's backups, unless the environment names another.
  * @returns null if `from` is only the name of a backup
  * @throws DeployError E_INPUT, E_SECRET_MISSING
  */

@@ -5,7 +5,8 @@ import { runProgram } from '../run-program.ts';
 import type { Marker } from '../world/world.ts';
 
 /**
- * Who runs this, from where, and for which commit. Every machine that a run changes keeps it, and waiting runs show it.
+ * Who started a run, from where, and for which commit. It is stored on every machine that the run changes, and shown to
+ * runs that wait for the lock.
  */
 export interface Provenance {
   /** `owner/name`, or '' outside git. */

@@ -3,16 +3,18 @@ import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.
 import { readHost } from '#compiler/contract/read-host.ts';
 import { below, COMMITS, clusterJsonAt, git } from './git-history.ts';
 
-/** Later, nobody powers a machine on again without a look at what it carries. */
+/** After this long, nobody would switch a removed machine on again without checking what is on it. */
 const AGE = '90.days';
 
-/** Returns the machines that cluster.yaml no longer names, as git last had them, the newest removal first. */
+/**
+ * Returns the machines that were removed from cluster.yaml, with their last definition in git, newest removal first.
+ */
 export async function removedHosts(generated: string, { hosts }: ClusterJson): Promise<CompiledHost[]> {
   const files = below(generated, 'hosts/*/docker-compose.yml');
   const wanted = [`--since=${AGE}`, `--max-count=${COMMITS}`, '--diff-filter=D', '--no-renames', '--name-only'];
   const [log, now] = await Promise.all([
     git(generated, 'log', '--format=commit %H', ...wanted, '--', files),
-    // A removal that is in no commit yet.
+    // Finds removals that are not committed yet.
     git(generated, 'ls-tree', '-r', '--name-only', 'HEAD', '--', below(generated, 'hosts/')),
   ]);
   const found = new Map<string, CompiledHost>();

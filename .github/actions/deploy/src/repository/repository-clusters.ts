@@ -14,7 +14,7 @@ export function repositoryClusters(top: string): ClusterPlace[] {
   return all;
 }
 
-/** Of two files with the same name, one would be passed over without a word. */
+/** If both cluster.yaml and cluster.yml exist, one of them would be ignored silently. */
 function checkAlone(file: string): void {
   const other = file.replace(/yaml$/, 'yml');
   if (other === file || !existsSync(other)) return;
@@ -36,7 +36,7 @@ export function checkDistinct(all: readonly ClusterPlace[]): void {
   }
 }
 
-/** @throws DeployError E_UNKNOWN_CLUSTER with the names that there are */
+/** @throws DeployError E_UNKNOWN_CLUSTER, which lists the existing clusters */
 export function clusterNamed(name: string, all: readonly ClusterPlace[]): ClusterPlace {
   const found = all.find(cluster => cluster.name === name);
   if (found !== undefined) return found;
@@ -47,7 +47,7 @@ export function clusterNamed(name: string, all: readonly ClusterPlace[]): Cluste
   });
 }
 
-/** Names the clusters with their files, for people. */
+/** Lists the clusters with their files, for a message. */
 export const namesOf = (all: readonly ClusterPlace[]): string =>
   all.map(({ name, file }) => `${name} (${file})`).join(', ');
 
@@ -66,7 +66,9 @@ export function checkFolderName(folder: string): void {
   });
 }
 
-/** Comments on pull requests and issues about drift belong to the declared name: a second cluster would replace them. */
+/**
+ * Pull request comments and drift issues are keyed by the declared name, so two clusters would overwrite each other's.
+ */
 const twice = (one: ClusterPlace, other: ClusterPlace): DeployError =>
   new DeployError({
     code: 'E_CLUSTER_TWICE',

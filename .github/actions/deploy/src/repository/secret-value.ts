@@ -1,5 +1,5 @@
 /**
- * Returns a secret as it is meant; '' for none. `echo … | gh secret set` and editors add a line break at the end, which is
- * no part of it.
+ * Returns a secret without the trailing line break that `echo …
+ * gh secret set` and editors add; '' if it is unset.
  */
 export const secretValue = (saved: string | undefined): string => saved?.replace(/[\r\n]+$/, '') ?? '';

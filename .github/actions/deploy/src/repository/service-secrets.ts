@@ -14,10 +14,10 @@ export const secretVariables = ({ hosts, registry_login, shared_data, backup }: 
 });
 
 /**
- * Returns the values of the environment variables that `fe_secrets`, `be_secrets`, `images.login`, `shared_data.secrets` and, for a backup or a restore,
- * `backup.secrets` name.
- * @returns for a run that changes nothing: those of the storage volume, which a plan compares, and of the backups, whose
- * age `status` tells; only if the run has them
+ * Returns the values of the environment variables named by `fe_secrets`, `be_secrets`, `images.login` and
+ * `shared_data.secrets`; for a backup or a restore, those named by `backup.secrets`.
+ * Other runs require none if they are dry runs or start no service. If the variables are set, such a run gets the
+ * storage volume's secrets, which a plan compares, and the backups' secrets, with which `status` reads their age.
  * @throws DeployError E_SECRET_MISSING, E_INPUT
  */
 export function serviceSecrets(

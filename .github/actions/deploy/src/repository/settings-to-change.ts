@@ -5,7 +5,7 @@ import { memoryChanges } from '../world/memory-changes.ts';
 import { containerAt, nodeKey, type World } from '../world/world.ts';
 import type { Desired } from './desired.ts';
 
-/** Returns the texts that this deploy has for the machines, and those that are there. */
+/** Returns lookups for the text of each file: as this deploy wants it, and as the machine has it now. */
 export function textsOf({ files }: Desired, { hosts }: World): { readonly wanted: Texts; readonly now: Texts } {
   const wanted: Texts = (address, path) => files.get(address)?.get(path)?.toString('utf8');
   const now: Texts = (address, path) => {

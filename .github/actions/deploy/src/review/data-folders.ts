@@ -5,7 +5,7 @@ import type { HostWorld } from '../world/world.ts';
 const SHOWN = 3;
 const GB = 1e9;
 
-/** Names the folders for data, their disks, and the room of the smallest; [] where compute nodes only have a cache. */
+/** Describes the data folders, their disks, and the least free space; [] if there are only compute nodes. */
 export function dataFolders(
   hosts: readonly CompiledHost[],
   machineAt: (address: string) => HostWorld | undefined,

@@ -51,14 +51,16 @@ export function headline(
   ];
   const restarts = steps.filter(step => RESTARTS.has(step.action));
   if (restarts.length > 0) return [...parts, `restarts ${nodesOf(restarts)}${reasonOf(restarts)}`].join('; ');
-  // Who asks for one of these does not wonder about restarts.
+  // The headline of a stop, start or reboot need not add "restarts no node".
   const isTask = parts.some(part => /^(stops|starts|reboots) /.test(part));
   if (parts.length > 0) return [...parts, ...(isTask ? [] : ['restarts no node'])].join('; ');
   const touched = new Set(steps.flatMap(step => step.host ?? []));
   return steps.length === 0 ? 'changes nothing on any machine' : `changes ${plural(touched.size, 'machine')}`;
 }
 
-/** Says the same of a plan from the machines as they are, what cannot be taken back, and which release it replaces. */
+/**
+ * For a plan made from the live machines: returns its headline, its irreversible effects, and the release it replaces.
+ */
 export function planNow(
   desired: ClusterJson,
   world: World,
@@ -107,7 +109,7 @@ export function rolloutDangers(
   ];
 }
 
-/** Running values that cluster.yaml does not say end with their process. */
+/** Warns of running values that are not in cluster.yaml, because a restart loses them. */
 function lostSettings(desired: ClusterJson, world: World, steps: readonly Step[]): string[] {
   const stopped = stoppedNodes(steps.flatMap(step => step.operations));
   return sharedDrift(lookAt(desired, world), (_, { key }) => stopped.has(key)).map(
@@ -210,7 +212,7 @@ function nodesOf(steps: readonly Step[]): string {
   return [...(fe > 0 ? [plural(fe, 'FE')] : []), ...(be > 0 ? [plural(be, 'BE')] : [])].join(' and ');
 }
 
-/** Names what the person has changed, if that is the same for all nodes. */
+/** Returns the reason of the restarts in brackets, if it is the same change for all nodes; otherwise ''. */
 function reasonOf(steps: readonly Step[]): string {
   const [reason, ...others] = new Set(steps.map(step => step.reason));
   const isChange = steps.every(({ action }) => action === 'restart') && reason !== 'requested for this run';

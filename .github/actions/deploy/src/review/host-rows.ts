@@ -9,7 +9,7 @@ export interface HostRow {
   readonly change: HostChange;
   /** `FE follower, BE, BE`. */
   readonly role: string;
-  /** It carries no FE and no BE. */
+  /** The machine has no FE and no BE. */
   readonly isIdle: boolean;
   /** `FE 8030 9020 9030 9010; BE 9060 8040 9050 8060 9070`. */
   readonly ports: string;
@@ -38,10 +38,10 @@ const whatHappens = (steps: readonly Step[], address: string): string[] =>
     .filter(step => step.host === address && !SILENT.has(step.action))
     .map(step => `${stepTitle(step).replace(` on ${address}`, '')}: ${step.reason}`);
 
-/** People need not approve the upload and the notes that machines keep for later runs. */
+/** Steps that need no approval: uploads, and the records that machines keep for later runs. */
 const SILENT = new Set<Step['action']>(['prepare', 'remember', 'note']);
 
-/** Names the work of a machine's tools. */
+/** Returns the roles that a machine has through its tools. */
 const toolRoles = ({ tools = [] }: CompiledHost): string[] => [
   ...(tools.some(({ name }) => !isProxy(name)) ? ['monitoring'] : []),
   ...(tools.some(({ name }) => isProxy(name)) ? ['proxy for clients'] : []),

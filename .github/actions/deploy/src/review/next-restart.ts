@@ -6,8 +6,8 @@ import { placesOf } from '../world/place.ts';
 import type { Sides } from './sides.ts';
 
 /**
- * Says what an update of this program brings to nodes that it does not restart: `3 BEs take over shorter logs at their next
- * restart`.
+ * Describes what an update of this program changes for nodes that it does not restart: `3 BEs take over shorter logs at
+ * their next restart`.
  * @returns '' if no node waits for anything
  */
 export function atNextRestart({ base, head, baseFiles, headFiles }: Sides): string {

@@ -2,12 +2,12 @@ import { hostFolder } from '#compiler/contract/address.ts';
 import { DIGESTS } from '#compiler/emit/kept-digests.ts';
 import type { Sides } from './sides.ts';
 
-/** A variable in a Compose file whose value YAML takes for a truth. */
+/** Matches a variable in a Compose file whose value YAML reads as a boolean. */
 const TRUTH = /^ +- (\w+)=(True|TRUE|False|FALSE)$/gm;
 
 /**
- * Names the line that avoids a restart, for each variable that an update reads differently: releases before 0.3.0, which
- * wrote no digests.txt, made `true` of `True`.
+ * Returns a sentence that says how to avoid the restart, for each variable that an update reads differently. Releases
+ * before 0.3.0, which wrote no digests.txt, turned `True` into `true`.
  */
 export function readDifferently({ head, baseFiles, headFiles }: Sides): string[] {
   if (baseFiles.has(DIGESTS)) return [];

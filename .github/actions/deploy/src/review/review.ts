@@ -57,7 +57,8 @@ export function review(sides: Sides, trust: readonly string[] = []): Review {
   const { base, head, baseFiles, headFiles } = sides;
   const world = withSettings(worldOf(base, head), sides);
   const plan = makePlan(head, world, convergeAll);
-  // A deploy of a healthy cluster leaves this for later for ever. But a person may allow an outage, and another FE may lead.
+  // In a healthy cluster, a postponed change stays postponed, so it counts as a problem. The exceptions: a person may
+  // allow an outage, and another FE may become the leader.
   const never = plan.waiting.filter(({ code }) => code !== 'E_OUTAGE' && code !== 'E_LEADER');
   const problems = [...plan.problems, ...never];
   const waiting = plan.waiting.filter(one => !never.includes(one));

@@ -33,7 +33,7 @@ function askedBy(head: ClusterJson, base: ClusterJson, world: World): World {
   const hosts = Object.entries(world.hosts).map(([address, answer]) => {
     if (!answer.known) return [address, answer];
     const { containers, strangers } = answer.value;
-    // Containers of a cluster with another name are those of strangers.
+    // If the cluster is renamed, its existing containers count as foreign.
     const others = head.cluster === base.cluster ? [] : containers.map(({ service }) => `the container ${service}`);
     return [address, known({ ...answer.value, marker, strangers: [...strangers, ...others] })];
   });

@@ -26,7 +26,7 @@ const notAdopted = (host: string, message: string, hint: string): Problem => ({
   hint,
 });
 
-/** Everything that our container would do differently from the running one, one clause each. */
+/** Returns each difference between the running container and the one that a deploy would create, as a clause. */
 function differences(v: View, { node, hand }: Found): string[] {
   const { service, row } = node;
   const rows = v.rows?.frontends[0];
@@ -77,7 +77,7 @@ function portsOf({ service, row }: Node): string[] {
     .map(([name, wanted, is]) => `${name} is ${is} instead of ${wanted}`);
 }
 
-/** Services on an unreachable machine may differ, so nobody can adopt them. */
+/** Services on an unreachable machine cannot be compared with cluster.yaml, so they cannot be adopted. */
 function unseen(v: View): Problem[] {
   const nodes = [...v.frontends, ...v.backends].filter(
     node => node.selected && node.machine === null && !node.host.maintenance,

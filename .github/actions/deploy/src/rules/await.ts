@@ -26,7 +26,7 @@ export function awaitFrontends(v: View): Next | null {
 const awaited = (v: View, node: Node): boolean =>
   current(node) || arriving(node) || v.memory.started[node.key] !== undefined;
 
-/** Waits for nodes of both kinds, as long as the first one may need. */
+/** Waits for FEs or BEs, with the timeout for the kind of the first node. */
 function awaitReady({ desired: { timeouts } }: View, nodes: readonly Node[]): Next | null {
   const [first] = nodes;
   if (first === undefined) return null;

@@ -10,11 +10,12 @@ import { nodeKey } from '../world/world.ts';
 import { step, wave } from './rule.ts';
 
 /*
- * Writes fail if their BE stops, and an FE goes on choosing a BE until the leader has missed its heartbeats. So a BE leaves
- * before a planned stop: each FE blacklists it, and the loads that have begun end. It is readmitted when it works again.
+ * Writes fail if their BE stops, and an FE keeps choosing a BE until the leader has missed its heartbeats. So before a
+ * planned stop, each FE blacklists the BE, and the run waits for the running loads. The BE is readmitted when it works
+ * again.
  */
 
-/** Returns why the BE has to stop while clients use it, as one clause; null if it can leave first, or nobody has looked. */
+/** Returns why the BE must stop without being blacklisted first, as one clause; null if no reason is known. */
 export function whyNotBlacklisted(v: View, node: BeNode): string | null {
   const { blacklist_denied, low_replica_tables: tables } = v.world;
   if (blacklist_denied === true) return `\`GRANT BLACKLIST ON SYSTEM TO USER '${v.desired.user}'\` is missing`;
@@ -22,13 +23,14 @@ export function whyNotBlacklisted(v: View, node: BeNode): string | null {
     const isOld = members(v).some(fe => up(fe, v.memory) && !runsAtLeast(fe, SINCE.computeNodeBlacklist));
     return isOld ? `StarRocks before ${SINCE.computeNodeBlacklist} has no blacklist for compute nodes` : null;
   }
-  // They cannot do without the BE, and would fail for longer than its restart takes: after a killed run, until the next.
+  // Tables with few replicas need the BE. They would fail for longer than its restart takes, and after a killed run
+  // until the next run.
   if (tables === undefined) return null;
   if (!tables.known) return `it is unknown whether each table has three replicas (${tables.reason})`;
   return tables.value.length === 0 ? null : `tables have fewer than three replicas (${someNames(tables.value, 3)})`;
 }
 
-/** Returns the FEs that are to blacklist the BE before it stops. Those on which a person has done that are left alone. */
+/** Returns the FEs that should blacklist the BE before it stops, except those where a person has done so already. */
 function frontendsToTell(v: View, node: BeNode): readonly string[] {
   const { world } = v;
   if (world.blacklists === undefined || !up(node, v.memory) || whyNotBlacklisted(v, node) !== null) return [];
@@ -38,7 +40,7 @@ function frontendsToTell(v: View, node: BeNode): readonly string[] {
     .filter(address => blacklistOf(world, address) !== null && theirs.every(({ frontend }) => frontend !== address));
 }
 
-/** Returns the operations that take the BE out of queries and writes; [] if it does not work, or has to stay in. */
+/** Returns the operations that take the BE out of queries and writes; [] if it is not up, or cannot be blacklisted. */
 export function takeOut(v: View, node: BeNode): readonly Operation[] {
   const frontends = frontendsToTell(v, node);
   if (frontends.length === 0) return [];
@@ -49,7 +51,7 @@ export function takeOut(v: View, node: BeNode): readonly Operation[] {
   ];
 }
 
-/** Returns the step with the BE taken out first. */
+/** Returns the step with the operations that blacklist the BE in front. */
 export const afterTakingOut = (v: View, node: BeNode, stop: Step): Step => ({
   ...stop,
   operations: [...takeOut(v, node), ...stop.operations],
@@ -65,8 +67,8 @@ const note = ({ host, service }: BeNode, frontends: readonly string[]): Operatio
 });
 
 /**
- * Returns the step that removes the entries of a run. A load that began without the BE leaves its replicas behind when it
- * ends, so the step ends after these loads: only then do the tablets show whether the next BE may stop.
+ * Returns the step that removes a run's blacklist entries. A load that began without the BE leaves that BE's replicas
+ * outdated, so the step waits for these loads: only then do the tablets show whether the next BE may stop.
  * @param unread FEs that may still have an entry, and that the run cannot ask
  */
 function readmitStep(node: BeNode, frontends: readonly string[], unread: readonly string[] = []): Step {
@@ -80,7 +82,7 @@ function readmitStep(node: BeNode, frontends: readonly string[], unread: readonl
 
 const readmitWave = (steps: readonly Step[]): Next | null => wave('take BEs off the blacklist', steps);
 
-/** Returns the wave that follows these steps if all goes well; null if they take none of the nodes out. */
+/** Returns the wave that readmits the BEs that these steps blacklist; null if they blacklist none. */
 export function readmitAfter(steps: readonly Step[], nodes: readonly BeNode[]): Next | null {
   const noted = new Map(
     steps
@@ -100,7 +102,7 @@ export function readmitAfter(steps: readonly Step[], nodes: readonly BeNode[]): 
 /** Removes the entries of this run and of killed ones, once their BEs work. */
 export const readmitBackends = (v: View): Next | null => readmit(v, node => up(node, v.memory));
 
-/** A run that has failed does not wait for that: a BE that Docker starts later must not stay out. */
+/** After a failure, removes the entries at once: a BE that Docker starts later must not stay blacklisted. */
 export const readmitAfterFailure = (v: View): Next | null => readmit(v, () => true);
 
 function readmit(v: View, isDue: (node: BeNode) => boolean): Next | null {

@@ -4,7 +4,7 @@ import type { Step } from '../world/step.ts';
 import { machineStep, type Rule, step, wave } from './rule.ts';
 import { balanceIsHeld, versionChange } from './upgrade.ts';
 
-/** Returns the rule that ends the differences of one entry of the table, on the nodes that the run may change. */
+/** Returns the rule that fixes the differences of one SQL entry, on the nodes that the run may change. */
 export const applyBySql =
   (action: SqlAction): Rule =>
   v => {
@@ -24,7 +24,7 @@ function stepFor(action: SqlAction, difference: SqlDifference<DeclaringStatement
     : step(at, action, reason, operations);
 }
 
-/** Leaves the rule out while the release changes: everything restarts then, and its switches must stay as they are. */
+/** Skips the rule during a release change: every node restarts then, and the overridden settings must not change. */
 export const withinRelease =
   (rule: Rule): Rule =>
   v =>

@@ -95,11 +95,11 @@ const onRootDisk = (
 ): boolean =>
   root_disk !== true &&
   !to.startsWith(`${deploy_dir}/`) &&
-  // The condition of that name tells of these.
+  // The conditions about unmounted disks already report these folders.
   !unmounted.includes(to) &&
   disks.some(({ path, mount }) => path === to && mount === '/');
 
-/** Whether the machine would forget what it knows of the node, which is in deploy_dir. */
+/** Whether the node's `state/` would move with deploy_dir, so that the machine loses its records of the node. */
 function leavesState({ folders, name }: FeService | BeService, { containers }: HostWorld): boolean {
   const mounts = containers.find(one => one.service === name)?.mounts ?? {};
   return folders.some(({ use, container, host }) => use === 'state' && (mounts[container] ?? host) !== host);

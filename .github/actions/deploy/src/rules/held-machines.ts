@@ -2,7 +2,7 @@ import { memoize } from '../world/memoize.ts';
 import { choosesHost, type View, view } from '../world/situation.ts';
 import { ofSingleMachines } from './refusals.ts';
 
-/** Returns the view of a deploy that leaves alone all machines with a problem of their own, as if nobody had chosen them. */
+/** Returns the view in which machines with a problem of their own are not selected, so that a deploy skips them. */
 export const withoutHeldMachines = memoize((v: View): View => {
   const held = new Set(ofSingleMachines(v).map(({ host }) => host));
   if (held.size === 0) return v;

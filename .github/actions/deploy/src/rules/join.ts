@@ -97,8 +97,8 @@ const joining = (v: View): readonly FeNode[] =>
 const awaitJoining = (v: View): Next | null => awaitNodes(joining(v), 'starrocks-fe', v.desired.timeouts.fe_ready);
 
 /**
- * Returns those of the FEs that may join now. In a cluster that holds data, that is one after the other. Before that, all
- * join together: StarRocks counts a follower for the majority only once it has joined (BDBHA.addUnstableNode).
+ * Returns the FEs that may join now: one at a time if the cluster holds data, otherwise all together. StarRocks counts
+ * a follower for the majority only once it has joined (BDBHA.addUnstableNode).
  */
 const inTurn = (v: View, nodes: readonly FeNode[]): readonly FeNode[] => {
   if (!holdsData(v)) return nodes;

@@ -89,8 +89,8 @@ export function refuseLostMajority(v: View): Next | null {
 
 /**
  * After a full stop, FEs open their ports only when a majority runs, so all followers start together. FEs without
- * metadata are left out, because they need a leader to join, as FEs of machines with another address do. Observers do not
- * vote and start later.
+ * metadata and FEs whose address has changed are left out, because they need a leader to join. Observers do not vote
+ * and start later.
  */
 export function coldStart(v: View): Next | null {
   if (v.rows !== null) return null;
@@ -108,7 +108,7 @@ export function coldStart(v: View): Next | null {
   );
 }
 
-/** By the role in the FE's metadata, because cluster.yaml may already declare another one. */
+/** Uses the role in the FE's metadata, because cluster.yaml may already declare another one. */
 const votes = ({ machine, service }: FeNode): boolean =>
   (machine?.fe.role ?? service.role.toUpperCase()) === 'FOLLOWER';
 

@@ -49,7 +49,7 @@ export function removeDeadFrontends(v: View): Next | null {
   return first === undefined ? null : ifItMay(dropFrontend(v, first));
 }
 
-/** A refusal or a wait is left to the later rule for all leaving nodes. */
+/** Keeps only a wave. The later rule for all leaving nodes returns any refusal or wait. */
 const ifItMay = (decision: Next | null): Next | null => (decision?.kind === 'wave' ? decision : null);
 
 /** The node is down, or its machine is unreachable and the leader sees it dead. */
@@ -74,9 +74,9 @@ function stopFrontend(v: View, node: FeNode): Next | null {
 }
 
 /**
- * One of two followers is no majority, so the other one must still vote when its drop is written. It is dropped while it
- * runs, which StarRocks allows (seen on a real FE). Returns null for any other FE.
- * @param then its operations begin with the stop of the FE
+ * Drops one of two followers while it still runs, which StarRocks allows (seen on a real FE): the other one alone is no
+ * majority, so the drop needs both votes. Returns null for any other FE.
+ * @param then the rest of the step, whose operations begin with the stop of the FE
  */
 function dropSecondOfTwo(v: View, node: FeNode, then: Pick<Step, 'action' | 'reason' | 'operations'>): Next | null {
   const voters = electing(v);
@@ -91,8 +91,8 @@ function dropSecondOfTwo(v: View, node: FeNode, then: Pick<Step, 'action' | 'rea
 }
 
 /**
- * Keeps all followers while only one is to stay, and another one leads that cannot hand over. StarRocks does not drop its
- * leader, so two would be left, which is the worst number: each of them is needed for the majority.
+ * Postpones the removal if only one follower is to stay, and another one leads and cannot hand over. StarRocks does not
+ * drop its leader, so two would be left. That is the worst number, because the majority needs both.
  */
 function ledByAnother(v: View): Next | null {
   const [stays, ...more] = v.frontends.filter(({ service }) => service.role === 'follower');
@@ -184,8 +184,8 @@ const noteDrain = (node: BeNode, tablets: number | null): Operation[] =>
   node.machine === null ? [] : [{ kind: 'writeDrain', host: node.host.address, service: node.service.name, tablets }];
 
 /**
- * Keeps the tablets on BEs that cluster.yaml names (again). The drain goes on if the machine is unreachable, because
- * the tablets are safer elsewhere, and if an empty BE must restart, because it holds nothing that anybody misses.
+ * Cancels the drain of BEs that cluster.yaml names (again). The drain goes on if the machine is unreachable, because
+ * the tablets are safer elsewhere. It also goes on if an empty BE must restart, which is harmless while it is empty.
  */
 export function cancelDrains(v: View): Next | null {
   const back = v.backends.filter(

@@ -11,7 +11,7 @@ import type { Next, Step } from '../world/step.ts';
 import type { HostWorld } from '../world/world.ts';
 import { later, machineStep, refusal, step, wave } from './rule.ts';
 
-/** Names declared settings whose running values differ, where this run can neither set them back nor restarts the node. */
+/** Postpones the drift of declared settings that this run can neither set back live nor fix with a planned restart. */
 export function leaveDrift(v: View): Next | null {
   if (v.world.setting_drift === undefined) return null;
   const left = sharedDrift(
@@ -70,8 +70,8 @@ const unready = memoize((v: View): ReadonlyMap<string, ReadonlySet<string>> => {
 });
 
 /**
- * Files that differ and that no unready service reads. Docker starts such a service again with the files that are there, so
- * they stay those of its old definition.
+ * Returns the differing files that no outdated service reads. Docker restarts such a service with the files on disk, so
+ * those must stay as its old definition had them.
  */
 export function staleUnderNobody(v: View, host: CompiledHost, machine: HostWorld): readonly string[] {
   const stale = staleFiles(host, machine);

@@ -39,12 +39,18 @@ const gateToStop = (v: View, node: BeNode): Gate => ({
   nodes: [node.key],
 });
 
-/** A container keeps a disk that its machine has unmounted or hidden, so the BE may still work, and would not start again. */
+/**
+ * A container keeps a disk that its machine has unmounted or hidden. Such a BE may still work, but would not start
+ * again.
+ */
 const whyItRunsOn = (v: View, node: BeNode): string | null => notMounted(node) ?? holds(gateToStop(v, node), v);
 
 export const STOP_WITHOUT_DATA = 'stop a BE that has lost data';
 
-/** Queries fail as long as such a BE runs, and go to other replicas once it has stopped. So nothing else comes first. */
+/**
+ * Queries fail while such a BE runs, and go to other replicas once it has stopped. So this rule precedes all other
+ * steps.
+ */
 export function stopWithoutData(v: View): Next | null {
   const node = unnoticed(v).find(one => whyItRunsOn(v, one) === null);
   if (node === undefined) return null;
@@ -56,7 +62,7 @@ export function stopWithoutData(v: View): Next | null {
 const hadData = (node: BeNode): string =>
   `${node.service.name} on ${node.host.address} had data in ${lostFolders(node).join(' and ')}, which is empty now`;
 
-/** BEs that would start if their machine forgot what was in the empty folders. */
+/** Returns the BEs that could start if their machines forgot that the empty folders had data. */
 const candidates = (v: View): readonly BeNode[] =>
   ailingBackends(v).filter(node => diskIsLost(node) || (storageIsLost(node) && node.host.disks_lost === true));
 
@@ -82,7 +88,9 @@ export function giveUpLostDisks(v: View): Next | null {
   ]);
 }
 
-/** Refuses to go on without a disk that other BEs cannot replace, once everything else is up that can be. */
+/**
+ * Refuses to go on without a disk that other BEs cannot replace, but only after all other nodes have had their start.
+ */
 function missedDisks(v: View): Problem[] {
   const lost = candidates(v);
   if (lost.length === 0 || lost.some(node => whyNot(v, node) === null)) return [];
@@ -99,17 +107,20 @@ function missedDisks(v: View): Problem[] {
     );
 }
 
-/** A new folder of the BE is not empty, so its data may be there. `dataThatStays` says what to do. */
+/** Whether a new folder of the BE is not empty, so that its data may be there. `unmovableDataProblems` reports that. */
 const mayBeElsewhere = ({ service, machine }: BeNode): boolean =>
   movesOf(service, machine).some(({ to }) => machine?.taken?.includes(to));
 
-/** Whether a node besides these BEs has yet to come up. Until then, nobody can tell who else has their tablets. */
+/** Whether another node has yet to come up. Until then, it is unknown which BEs have the lost tablets. */
 const othersComeFirst = (v: View, lost: readonly BeNode[]): boolean =>
   [...v.frontends, ...v.backends.filter(node => !lost.includes(node))].some(
     node => reachable(node) && (down(node) || node.unheard),
   );
 
-/** Empty storage where there was some: a disk that is not mounted, or lost data; starting it would hide which. */
+/**
+ * Returns a problem for each BE whose storage is empty but had data. Starting it would hide whether a disk is only
+ * unmounted or the data is lost.
+ */
 export const lostStorage = (v: View, nodes: readonly BeNode[]): Problem[] =>
   nodes.filter(storageIsLost).map(node => {
     const { host, service, machine, key } = node;
@@ -135,11 +146,11 @@ function wayWithout({ desired, backends }: View): string {
 }
 
 /**
- * Where the others have everything, the BE begins anew instead (`replaceLostBackends`); while one of them has to be
- * started first, nobody can tell.
+ * Refuses to go on without a BE's whole storage, unless other BEs have all its tablets: `replaceLostBackends` then
+ * registers it anew. While another node has yet to start, that is unknown.
  */
 function missedStorage(v: View): Problem[] {
-  // Of a machine whose `disks_lost` is set, `missedDisks` says what is in the way.
+  // `neededDiskProblems` reports the machines that have `disks_lost` set.
   const lost = ailingBackends(v).filter(node => storageIsLost(node) && node.host.disks_lost !== true);
   if (lost.length === 0 || othersComeFirst(v, lost)) return [];
   return lostStorage(
@@ -148,7 +159,9 @@ function missedStorage(v: View): Problem[] {
   );
 }
 
-/** Refuses to go on while a BE runs without its data and cannot be spared, once everything else is up that can be. */
+/**
+ * Refuses to go on while a BE runs without its data and cannot be stopped, after all other nodes have had their start.
+ */
 function stillRunning(v: View): Problem[] {
   const running = unnoticed(v);
   if (running.length === 0) return [];
@@ -164,7 +177,7 @@ function stillRunning(v: View): Problem[] {
   );
 }
 
-/** Returns why lost data keeps a deploy from going on; [] as long as it can stop a BE that runs without its data. */
+/** Returns the problems with lost data that block a deploy; [] while the deploy can still stop a BE without data. */
 export const missedData = (v: View): Problem[] =>
   stopWithoutData(v) === null ? [...stillRunning(v), ...missedStorage(v), ...missedDisks(v)] : [];
 

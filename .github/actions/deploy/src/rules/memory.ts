@@ -2,7 +2,7 @@ import { type Node, reachable, running, stale, up, type View } from '../world/si
 import type { Next, Step } from '../world/step.ts';
 import { limitText, seen, step, wave } from './rule.ts';
 
-/** Whether the node is to get memory that a BE of its machine still uses, while that one drains. */
+/** Whether the node's new memory share is still used by a draining BE on the same machine. */
 export const awaitsMemory = (v: View, node: Node): boolean =>
   v.world.memory_changes?.[node.key] !== undefined &&
   up(node, v.memory) &&

@@ -9,12 +9,13 @@ import { later, problemAt, step, wave, whereTo } from './rule.ts';
 import { versionChange } from './upgrade.ts';
 
 /*
- * cluster.yaml names another folder for data that exists. Nothing in the data knows its path, so a whole copy is as good.
- * A BE has much data: it is copied while the BE runs, one BE at a time. Then the BE stops for what is left, and starts with
- * the copy (`activations`). The old folder keeps its name until the leader has seen all tablets again.
+ * These rules move existing data when cluster.yaml names another folder for it. The data does not contain its own path,
+ * so a complete copy works as well. A BE has much data, which is copied while the BE runs, one BE at a time. Then the
+ * BE stops, the rest is copied, and it starts with the copy (`moveAndActivateOperations`). The old folder keeps its
+ * name until the leader has seen all tablets again.
  */
 
-/** Copies the data of the next BE, unless one that is copied has to restart first. */
+/** Copies the data of the next BE, unless a BE whose copy is ready has to restart first. */
 export function copyData(v: View): Next | null {
   const moving = v.backends.filter(
     node => stale(node) && !heldByOutage(v).has(node) && movesOf(node.service, node.machine).length > 0,
@@ -35,10 +36,10 @@ export function copyData(v: View): Next | null {
 
 const GB = 2 ** 30;
 
-/** Returns why the new disk is too small; null if it is not, or if only the machine can tell, which looks again. */
+/** Returns why the new disk is too small; null if it is large enough, or if only the machine's own check can tell. */
 function missingRoom({ service, machine, row }: BeNode): string | null {
   const [move] = movesOf(service, machine);
-  // The leader tells how much the BE has, and not in which folder.
+  // The leader shows the BE's total size, not the size of each folder.
   const others = service.folders.filter(({ use, host }) => use === 'storage' && host !== move?.to);
   const needs = row === null ? null : dataBytes(row);
   const free = machine?.disks.find(({ path }) => path === move?.to)?.free;
@@ -55,7 +56,7 @@ const tooSmall = (node: BeNode) =>
     'Name a folder on a larger disk in cluster.yaml, or the old folder again.',
   );
 
-/** Whether the leader shows that the node has everything that it had before. */
+/** Whether the node is up again and, if it is a BE, the leader shows all the tablets that it had before the move. */
 function hasAll(v: View, node: Node, copies: readonly DataCopy[]): boolean {
   const { row } = node;
   if (row === null || !up(node, v.memory)) return false;
@@ -64,7 +65,7 @@ function hasAll(v: View, node: Node, copies: readonly DataCopy[]): boolean {
   if (row.reported === undefined || row.reported < (row.last_start_time ?? '')) return false;
   const before = Math.max(...copies.map(({ tablets = 0 }) => tablets));
   const unhealthy = v.rows?.unhealthy_tablets ?? null;
-  // Somebody may have dropped a table meanwhile: then nothing is missing either.
+  // There may be fewer tablets because somebody dropped a table. Nothing is lost unless more are unhealthy.
   return row.tablet_num >= before || (unhealthy !== null && unhealthy <= unhealthyBefore(v));
 }
 

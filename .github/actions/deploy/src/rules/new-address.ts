@@ -15,13 +15,13 @@ import type { Next } from '../world/step.ts';
 import { problemAt, step, wave } from './rule.ts';
 
 /**
- * A BE keeps its id and its tablets if StarRocks learns the new address of its machine. Registered anew, it would get
- * another id, and StarRocks deletes the tablets of a BE that it does not know. FEs have nothing of their own: they join
- * anew, and the row of the old address goes.
+ * Tells StarRocks the new address of a BE's machine, so that the BE keeps its id and its tablets. Registered anew, it
+ * would get another id, and StarRocks deletes the tablets of a BE that it does not know. FEs have no data of their own:
+ * they join anew, and the row with the old address is dropped.
  */
 export function takeNewAddresses(v: View): Next | null {
   const moved = movedBackends(v);
-  // StarRocks is told an address, and no port: of several BEs of a machine, one goes after the other.
+  // The statement takes an address but no port, so the BEs of one machine move one at a time.
   const first = moved.filter(({ node }, at) => moved.findIndex(one => one.node.host === node.host) === at);
   return wave(
     'tell StarRocks the new addresses of BEs',
@@ -35,7 +35,7 @@ export function takeNewAddresses(v: View): Next | null {
   );
 }
 
-/** Refuses another address for a machine where no deploy can tell StarRocks, or where nobody knows what is true. */
+/** Returns the address changes that a deploy cannot pass on to StarRocks, or whose facts are unclear. */
 export const unclearAddresses = (v: View): Problem[] => [
   ...stillThere(v),
   ...withOtherPorts(v),
@@ -44,7 +44,7 @@ export const unclearAddresses = (v: View): Problem[] => [
   ...withoutLeader(v),
 ];
 
-/** Its nodes would be stopped as if nobody needed them. */
+/** Refuses while a node is alive at its old address: a deploy would stop it as if nobody needed it. */
 const stillThere = (v: View): Problem[] =>
   movedNodes(v)
     .filter(({ node, row }) => node.selected && isHeard(v, row))
@@ -71,7 +71,7 @@ const withOtherPorts = (v: View): Problem[] =>
     );
   });
 
-/** StarRocks is told an address, and no port. So it might take the BE that stays for the one that goes. */
+/** The statement takes an address but no port, so StarRocks might move the BE that should stay. */
 const withoutTheOthers = (v: View): Problem[] =>
   movedNodes(v).flatMap(({ node, row }) => {
     const others = !isFrontend(node) && reachable(node) && keepsData(v, node) ? staysBehind(v, row.host) : [];

@@ -15,11 +15,11 @@ import {
 import { later, problemAt, type Rule } from './rule.ts';
 
 /*
- * Some restarts cause an outage in any order, because the cluster has nobody to stand in for the node. They need
- * `allow_outage: true`, unless the node is down anyway. Without it, they wait, and the run goes on with everything else.
+ * Some restarts cause an outage in any order, because no other node can take over. They need `allow_outage: true`,
+ * unless the node is down anyway. Without it, they are postponed, and the run goes on with everything else.
  */
 
-/** Names what nobody can use while the node is away; null if others stand in for it. */
+/** Describes what is unavailable while the node is down; null if other nodes take over. */
 export const outageOf = (v: View, node: FeNode | BeNode): string | null =>
   isFrontend(node) ? outageOfFrontend(v, node) : outageOfBackend(v, node);
 
@@ -53,10 +53,7 @@ function outageOfMove(
   return moves ? `tables with one replica, while its data moves: ${someNames(tables, 3)}` : null;
 }
 
-/**
- * Nodes that run on as they are, because their restart causes an outage that cluster.yaml does not allow, each with that
- * outage.
- */
+/** Returns the nodes that must not restart because cluster.yaml does not allow the outage, each with that outage. */
 export const heldByOutage = memoize((v: View): ReadonlyMap<Node, string> => {
   const held = new Map<Node, string>();
   if (v.desired.allow_outage || v.rows === null) return held;
@@ -67,7 +64,7 @@ export const heldByOutage = memoize((v: View): ReadonlyMap<Node, string> => {
   return held;
 });
 
-/** Names those of the nodes whose restart has to wait for that. */
+/** Returns the rule that postpones each of these nodes whose restart would cause a forbidden outage. */
 export const withOutage =
   (nodes: readonly Node[]): Rule =>
   v => {

@@ -37,7 +37,7 @@ function toReboot(v: View): Reached[] {
   return wasCutOff(v) ? all.filter(({ machine }) => machine.reboot === undefined || machine.reboot === 'due') : all;
 }
 
-/** Refuses before anything stops what would fail later on one of the machines. */
+/** Refuses a reboot that would fail on one of the machines, before any node stops. */
 export function refuseReboot(v: View): Next | null {
   return blockedBy([
     ...inMaintenance(v),
@@ -109,8 +109,8 @@ const withoutData = (v: View, { host: { address } }: Reached): Problem[] =>
     .map(dataMissing);
 
 /**
- * Writes on each machine that it is to reboot, before the first one does. That is how the next run knows what a killed one
- * has left: then only machines that have not rebooted yet do so.
+ * Marks each machine as due before the first one reboots. If this run is killed, the next run reads the marks and
+ * reboots only the remaining machines.
  */
 export function planReboots(v: View): Next | null {
   if (v.memory.rebooting !== undefined) return null;
@@ -146,7 +146,7 @@ function startRebooted(v: View, title: string, nodes: readonly Node[]): Next | n
 export const startRebootedFrontends = (v: View): Next | null => startRebooted(v, 'start FEs', members(v));
 export const startRebootedBackends = (v: View): Next | null => startRebooted(v, 'start BEs', holders(v));
 
-/** Only now the machine counts as done: a run that is killed before this has nodes to wait for. */
+/** Marks a machine as done only after its nodes are up, so that the run after a killed one still waits for them. */
 export const endReboots = (v: View): Next | null =>
   wave(
     'save which machines have rebooted',
@@ -210,7 +210,9 @@ export function rebootNext(v: View): Next | null {
   ]);
 }
 
-/** A machine goes first whose nodes are down already, and then one where the command of this run has run. */
+/**
+ * Orders the reboots: first machines with a node that is down, then those where the command has run, the leader last.
+ */
 function rank(v: View, { host: { address } }: Reached): number {
   if (v.rows?.leader === address) return 3;
   const own = [...members(v), ...holders(v)].filter(node => node.host.address === address && node.row !== null);

@@ -37,7 +37,7 @@ import { versionChange, versionProblems } from './upgrade.ts';
 /** @param chosen `chosenMachines` of the view */
 type Refusal = (v: View, chosen: readonly Reached[]) => readonly Problem[];
 
-/** Reasons against a deploy in the answer of one machine. */
+/** Finds the reasons against a deploy in the observation of one machine. */
 type MachineRefusal = (one: Reached, v: View) => readonly Problem[];
 
 /** Returns everything that the planner cannot do safely, or must never do, before any machine is changed. */
@@ -48,7 +48,7 @@ export const refusals = memoize((v: View): readonly Problem[] => {
   return all.every(one => own.has(one)) ? [] : all;
 });
 
-/** Returns the problems of single machines, without which a deploy goes on; [] if the whole deploy is refused. */
+/** Returns the problems of single machines, which a deploy skips; [] if the whole deploy is refused. */
 export const ofSingleMachines = memoize((v: View): readonly Postponed[] =>
   goesOnWithoutSome(v) && refusals(v).length === 0
     ? problemsOfEach(v).flatMap(({ broken, byHand }) => [...broken.map(asFailure), ...byHand])
@@ -58,13 +58,13 @@ export const ofSingleMachines = memoize((v: View): readonly Postponed[] =>
 function whole(v: View): Problem[] {
   const all = chosenMachines(v);
   const others = all.flatMap(one => lacks(v, one, [OURS]));
-  // All else that such a machine shows is about the other cluster.
+  // Any other problem of such a machine would be about the other cluster.
   if (others.length > 0) return others;
   const chosen = withRoot(all);
   return movedPortsOnce([...notRoot(v, all), ...ALL.flatMap(refuse => refuse(v, chosen))]);
 }
 
-/** FEs share their ports: that cluster.yaml says others is one mistake, however many FEs there are. */
+/** All FEs share their ports, so a changed port is reported once, however many FEs there are. */
 function movedPortsOnce(problems: Problem[]): Problem[] {
   const moved = problems.filter(({ code }) => code === 'E_FE_PORT_MOVED');
   const [first] = moved;
@@ -101,7 +101,7 @@ function startsWithoutData({ request: { intent }, frontends, backends }: View): 
   );
 }
 
-/** Returns what a machine lacks for that which is about to happen there, in the words of `doctor`. */
+/** Returns the problems of the conditions that the machine fails for its upcoming task, worded as in `doctor`. */
 function lacks(v: View, { host, machine }: Reached, conditions: readonly Condition[]): readonly Problem[] {
   const examined = { host, machine, fleet: v };
   const needed = conditions.filter(({ before, on }) => tasksOf(host, machine, on).some(task => task === before));
@@ -135,15 +135,15 @@ interface Judged {
 }
 
 interface MachineProblems {
-  /** They may mean that cluster.yaml names the wrong machines, so nothing at all is done. */
+  /** Problems that may mean that cluster.yaml names the wrong machines. They block the whole deploy. */
   readonly ofAll: readonly Problem[];
-  /** Something does not work, which is in the way on this machine alone. */
+  /** Faults that block the deploy on this machine only. */
   readonly broken: readonly Problem[];
   /** A change of this machine alone that only a person can make. */
   readonly byHand: readonly Problem[];
 }
 
-/** Found once for each look at a machine: a plan asks wave after wave, and most machines are as they were. */
+/** Cached for each observation of a machine: a plan asks in every wave, and most machines have not changed. */
 const judged = new WeakMap<HostWorld, Judged>();
 
 const ofMachines: Refusal = (v, chosen) =>
@@ -155,8 +155,8 @@ const ofMachines: Refusal = (v, chosen) =>
 const problemsOfEach = (v: View): MachineProblems[] => withRoot(chosenMachines(v)).map(one => ofMachine(one, v));
 
 /**
- * Every machine counts while a cluster is founded or has no leader, and while its release changes. A node must not leave
- * either before its successor has joined, which may be on such a machine.
+ * Whether a deploy may skip machines with problems. It needs every machine while the cluster is founded, has no leader,
+ * or changes its release. Also while a node leaves: its successor must join first, and may be on such a machine.
  */
 const goesOnWithoutSome = (v: View): boolean =>
   v.request.intent === 'converge' &&
@@ -177,7 +177,7 @@ function ofMachine(one: Reached, v: View): MachineProblems {
   const { leaving } = v.world;
   const before = judged.get(machine);
   if (before?.host === host && before.leaving === leaving && before.request === request) return before.problems;
-  // Steps on an idle machine may fail without harm to the cluster, so only what forbids them counts.
+  // Failed steps on a machine without nodes do not harm the cluster, so only problems that forbid them count.
   const isNeeded = !isIdle(host) || leaving.some(({ address }) => address === host.address);
   const undeclared = undeclaredContainers(one, v);
   const lacking = isNeeded ? lacks(v, one, OF_EACH) : [];
@@ -210,7 +210,7 @@ function notRoot(v: View, all: readonly Reached[]): Problem[] {
   });
 }
 
-/** Where two FEs differ, both clocks may be wrong: one sentence names both. */
+/** Reports only the first clock problem: its sentence names both clocks, and either may be wrong. */
 const clocks: Refusal = (v, chosen) => chosen.flatMap(one => lacks(v, one, [CLOCK])).slice(0, 1);
 
 /** Rows that neither cluster.yaml nor its history in git names. */
@@ -218,7 +218,7 @@ const unknownMembers: Refusal = v =>
   // An FE that this tool did not start may belong to another cluster, and then so do all its rows.
   (isForeign(v) ? [] : strangers(v)).map(one => refusal(one.code, machineOf(one), one.message, one.hint));
 
-/** The FEs of one cluster share these, and its leader asks all of them at its own http_port. */
+/** The FEs of one cluster share their ports, and the leader asks all of them at its own http_port. */
 const movedFrontendPorts: Refusal = v => {
   // If a single FE is silent, it has just exited and Docker has not noticed yet.
   const silent = v.frontends.filter(running).every(node => node.answers === false);
@@ -228,7 +228,7 @@ const movedFrontendPorts: Refusal = v => {
       'All FEs must use the same ports, so the ports cannot change one FE at a time. Put the old ports back.';
     // It may be silent on the wanted port because the cluster has just lost its majority.
     const listens = node.machine?.listeners.some(one => one.port === query_port && one.service === node.service.name);
-    // Healthy by its own ports, and silent on the wanted one.
+    // The FE is healthy on its old ports, and silent on the declared one.
     if (silent && listens !== true && node.selected && healthy(node) && !current(node)) {
       const message = `The FE of ${node.host.address} is healthy but does not answer on query_port ${query_port}.`;
       return [refusal('E_FE_PORT_MOVED', node.host.address, message, hint)];

@@ -47,7 +47,7 @@ export function drainWhatIsInTheWay(v: View): Next | null {
   return decision?.kind === 'blocked' ? null : decision;
 }
 
-/** A BE whose data moves goes on until that is copied, which has no use while it may not restart. */
+/** Leaves out a BE whose data must be copied first, unless an outage holds its restart: the copy is useless then. */
 const dueBackends = (v: View): BeNode[] =>
   v.backends.filter(node => stale(node) && !awaitsMemory(v, node) && (!awaitsCopy(node) || heldByOutage(v).has(node)));
 
@@ -61,7 +61,7 @@ export function rollOut(v: View): Next | null {
   const frontends = () => rollFrontends(v, due, roll);
   const change = versionChange(v);
   if (change === null) return firstOf([backends, frontends], v);
-  // The order of the releases is fixed, so nobody may be passed over.
+  // The order of a release change is fixed, so no node may be skipped.
   const next = change.direction === 'downgrade' ? (frontends() ?? backends()) : (backends() ?? frontends());
   return next?.kind === 'blocked' ? { kind: 'blocked', problems: next.problems } : next;
 }
@@ -139,7 +139,7 @@ function rollStoring(v: View, differ: readonly BeNode[], roll: Roll): Next | nul
 
 const firstly = (first: BeNode, all: readonly BeNode[]): BeNode[] => [first, ...all.filter(node => node !== first)];
 
-/** Where not even the first of these nodes may restart, none may: the others are healthier, so they are missed more. */
+/** If the first of these nodes may not restart, none may: the others are healthier, so stopping them costs more. */
 const noneYet = <N extends Node>(v: View, nodes: readonly N[], why: (node: N) => string): Next | null =>
   notYetAny(v, nodes, why, { limit: v.desired.timeouts.be_ready });
 

@@ -20,13 +20,13 @@ import {
 import type { Next, Postponed, Step } from '../world/step.ts';
 import type { Container, MemoryChange } from '../world/world.ts';
 
-/** Returns what comes next, or null to leave that to the next rule. */
+/** Returns the next decision, or null to leave it to the next rule. */
 export type Rule = (v: View) => Next | null;
 
 export const wave = (title: string, steps: readonly Step[]): Next | null =>
   steps.length > 0 ? { kind: 'wave', title, steps } : null;
 
-/** A service and what runs there under its name. */
+/** A declared service, and the container with its name on the machine. */
 interface Carried {
   readonly host: CompiledHost;
   readonly service: { readonly name: ServiceName; readonly digest: string };
@@ -67,7 +67,9 @@ export const activate = (node: Carried): Operation => ({
   digest: node.service.digest,
 });
 
-/** Brings the node to its definition. Data that belongs into other folders moves first. */
+/**
+ * Returns the operations that give the node its declared definition. Data that belongs in other folders moves first.
+ */
 export function activations(node: Node): readonly Operation[] {
   const folders = movesOf(node.service, node.machine);
   const { host, service } = seen(node);
@@ -98,7 +100,9 @@ export const towardsDefinition =
 export const whereTo = (moves: readonly DataMove[]): string =>
   `its data moves to ${moves.map(({ to }) => to).join(' and ')}`;
 
-/** Names the changed values of the container, the changed settings or else their files, and the storage that the service gives up. */
+/**
+ * Describes why the node restarts: changed container values, changed settings or files, and storage that it gives up.
+ */
 export function whatDiffers(v: View, node: Node): string {
   const { key, service, container } = node;
   const left = container === null ? [] : leftBehind(service, container);
@@ -158,8 +162,8 @@ export const stopRank = ({ rows }: View, { row, host }: FeNode): number =>
   row?.role === 'OBSERVER' ? 0 : host.address === rows?.leader ? 2 : 1;
 
 /**
- * Waits up to `limit` seconds if a recovering node or tablet may open the gate. Otherwise leaves it for a later run, because
- * a wait would never end.
+ * Decides what to do about a closed gate. Waits up to `limit` seconds if a recovering node or tablet may open it.
+ * Otherwise postpones the step, because the wait would never end.
  */
 export function notYet(v: View, node: Node, reason: string, limit: number, what = 'restarted'): Next {
   const recovering = [...v.frontends, ...v.backends].filter(
@@ -193,7 +197,7 @@ const blacklistsSettle = (v: View): boolean =>
     node => up(node, v.memory) && blacklistings(v.world, node).some(({ by }) => by === 'starrocks'),
   );
 
-/** The same for several nodes, if the first one of them needs the least. */
+/** Like `waitOrPostpone`, for several nodes. The first node must be the one whose gate opens most easily. */
 export function notYetAny<N extends Node>(
   v: View,
   nodes: readonly N[],
@@ -236,10 +240,10 @@ export const blocked = (node: Node, code: Problem['code'], message: string, hint
   problems: [problemAt(node, code, message, hint)],
 });
 
-/** Leaves this for a later run. A deploy goes on with the rules behind this one; a repair command has nothing else to do. */
+/** Leaves these changes for a later run. A deploy goes on with the following rules; a repair command ends here. */
 export const later = (problems: readonly Postponed[]): Next => ({ kind: 'blocked', problems, optional: true });
 
-/** Returns the first answer with which the run can go on. If there is none, returns everything that is left for later. */
+/** Returns the first decision of the rules that is no postponement; otherwise all postponed changes, or null. */
 export function firstOf(rules: readonly Rule[], v: View): Next | null {
   const waiting: Postponed[] = [];
   for (const rule of rules) {

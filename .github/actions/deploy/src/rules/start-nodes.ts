@@ -41,7 +41,7 @@ export const tooEarly = (v: View, node: Node): boolean => versionDiffers(v, node
  */
 function startStep(v: View, node: Node): Step[] {
   const gates: Gate[] = [{ kind: 'already-down', node: node.key }];
-  // It would be down as long as all its data is copied.
+  // With its new folders, the BE would stay down until all its data is copied.
   if (awaitsCopy(node)) return startAsBefore(v, node, gates);
   if (!versionDiffers(v, node)) return [step(node, 'start', whyDown(node), activations(node), gates)];
   if (tooEarly(v, node)) return startAsBefore(v, node, gates);

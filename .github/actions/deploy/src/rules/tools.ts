@@ -9,9 +9,9 @@ import { refreshStep } from './live.ts';
 import { activate, pull, removeContainer, stage, step, stop } from './rule.ts';
 
 /*
- * These rules run HAProxy, keepalived, Prometheus, Alertmanager and Grafana, and the files of machines that carry nothing
- * else. The cluster needs none of this: it comes after every step of the cluster itself, and one that fails does not keep
- * the run from anything else. So each wave has one step.
+ * These rules manage HAProxy, keepalived, Prometheus, Alertmanager and Grafana, and the files of machines without
+ * nodes. The cluster needs none of this, so these steps come after all others, and a failed one blocks nothing. That is
+ * why each wave has one step.
  */
 interface Tool {
   readonly host: CompiledHost;
@@ -38,7 +38,7 @@ const everyTool = (v: View): Tool[] =>
     };
   });
 
-/** Those that this run may change. */
+/** Returns the declared tools that this run may change. */
 const toolsOf = (v: View): Tool[] => everyTool(v).filter(({ host, service }) => chosen(v, host.address, service.name));
 
 /** The first of these steps that has not failed in this run. */
@@ -59,21 +59,24 @@ const refreshed = (host: CompiledHost, machine: HostWorld): Step[] =>
 
 const isCurrent = (tool: Tool): boolean => keptRunning(tool) && tool.container?.digest === tool.service.digest;
 
-/** Whether the proxy of another machine does not answer, or cannot take the address of clients. Then they need this one. */
+/** Whether a proxy on another machine does not answer, or cannot take the virtual IP. Clients then need this one. */
 const isMissed = (v: View, except: string): boolean =>
   everyTool(v).some(
     ({ host, service, key }) => isProxy(service.name) && host.address !== except && !doesAnswer(v.world.answers, key),
   );
 
-/** The next proxy is replaced when the last one answers, and is left alone if that one never does. */
+/** Whether clients depend on this proxy. It is replaced only once the proxies of the other machines answer. */
 const isNeeded = (v: View, { host, service, key }: Tool): boolean =>
   isProxy(service.name) && doesAnswer(v.world.answers, key) && isMissed(v, host.address);
 
-/** The machine with the address of clients comes last, so that the address moves only once. */
+/** The machine with the virtual IP comes last, so that the address moves only once. */
 const holds = ({ service, machine }: Tool): number =>
   Number(isProxy(service.name) && machine.keepalived?.holds === true);
 
-/** A new keepalived takes the address too unless the holder knows it. Machines with nodes have their files already. */
+/**
+ * Tells running keepalived instances about a new one, which would otherwise take the virtual IP too. Machines with
+ * nodes have got their files already.
+ */
 function introductions(v: View): Step[] {
   const all = toolsOf(v).filter(({ service }) => service.kind === 'keepalived');
   if (all.every(({ container }) => container !== null)) return [];
@@ -158,7 +161,7 @@ const kindOf = (name: ToolName) => name.replace('starrocks-', '') as ToolService
 
 /** Replaces files on machines without nodes whose change needs no restart, such as the targets of Prometheus. */
 export function refreshIdle(v: View): Next | null {
-  // A proxy that waits for its turn gets its files when it is replaced. A step before that would be in no approved plan.
+  // A proxy that waits for its turn gets its files when it is replaced. No approved plan has an earlier refresh.
   const waiting = awaitProxies(v) === null ? [] : toolsOf(v).filter(tool => !isCurrent(tool) && isNeeded(v, tool));
   const steps = v.desired.hosts.flatMap((host): Step[] => {
     const machine = v.machines.get(host.address);

@@ -79,8 +79,8 @@ export const versionChange = memoize((v: View): VersionChange | null => {
 });
 
 /**
- * Whether no node may change its release, because the restart of one has to wait: a cluster must not stay between two
- * releases.
+ * Whether the whole release change is postponed, because one node's restart would cause a forbidden outage. A cluster
+ * must not stay between two releases.
  */
 export const releaseWaits = memoize(
   (v: View): boolean => versionChange(v) !== null && [...heldByOutage(v).keys()].some(node => versionDiffers(v, node)),
@@ -88,11 +88,11 @@ export const releaseWaits = memoize(
 
 const changesNow = (v: View): boolean => versionChange(v) !== null && !releaseWaits(v);
 
-/** Whether the node goes on with its old definition, because a restart has to wait. */
+/** Whether the node keeps its old definition, because an outage holds its own restart or the release change. */
 export const keepsDefinition = (v: View, node: Node): boolean =>
   releaseWaits(v) ? versionDiffers(v, node) : heldByOutage(v).has(node);
 
-/** Names every node that keeps its release because of that. */
+/** Postpones the release change of every node while an outage holds it. */
 export const awaitOutageOfRelease: Rule = v => {
   if (!releaseWaits(v)) return null;
   const outage = [...heldByOutage(v)].find(([node]) => versionDiffers(v, node))?.[1];

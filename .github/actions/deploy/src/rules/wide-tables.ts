@@ -3,10 +3,10 @@ import type { Problem } from '../error.ts';
 import { type BeNode, computing, type View } from '../world/situation.ts';
 import type { WideTable } from '../world/world.ts';
 
-/** Tables that the message names; there is a statement for each of the others too. */
+/** The message names at most this many tables. The statements cover all of them. */
 const NAMED = 5;
 
-/** Returns why a BE cannot leave: StarRocks refuses that while a table has more replicas than BEs would stay. */
+/** Returns why a BE cannot leave: StarRocks refuses that while a table has more replicas than there would be BEs. */
 export function keptByTables(v: View, node: BeNode): Problem | null {
   const tables = v.rows?.wide_tables ?? [];
   if (tables.length === 0) return null;
@@ -22,7 +22,7 @@ export function keptByTables(v: View, node: BeNode): Problem | null {
   };
 }
 
-/** Statements with which the table has this many replicas, also in partitions that it gets later. */
+/** Returns the statements that set the table's replica count, also for its future partitions. */
 function lower({ database, table: name, kind }: WideTable, replicas: number): readonly string[] {
   const table = [database, name].map(quoted).join('.');
   const set = (property: string): string => `SET ("${property}" = "${replicas}")`;

@@ -20,7 +20,10 @@ interface Applied extends Convergence {
   readonly notes: readonly string[];
 }
 
-/** Changes the cluster until it is as declared, and plays clients meanwhile. @param world as observed under the lock */
+/**
+ * Changes the cluster until it is as declared, while simulated clients probe it.
+ * @param world as observed under the lock
+ */
 export async function apply(
   options: RunOptions,
   machines: Machines,
@@ -68,7 +71,7 @@ const overdueLoads = (count: number): string[] =>
         `The run waited ${BE_STOP_SECONDS} s for ${plural(count, 'load')}, and went on before the end. A load may have failed with its BE.`,
       ];
 
-/** A run that stops halfway must leave neither tablets that StarRocks does not repair or balance, nor a blacklisted BE. */
+/** After a run has stopped halfway, switches tablet repair and balancing back on and takes BEs off the blacklist. */
 export async function rebalance(
   { desired, onProgress, signal }: RunOptions,
   machines: Machines,
@@ -80,7 +83,7 @@ export async function rebalance(
   return { world, records, problems };
 }
 
-/** Only a person can change this: the run knows no other password. */
+/** Only the user can fix this, because the run knows no other password. */
 const samePassword = ({ user }: ClusterJson, records: readonly StepRecord[]): string[] =>
   records.some(({ step, outcome }) => step.action === 'user' && outcome === 'done')
     ? [`${user} and root have the same password. Give ${user} one of its own: \`npm run password\`.`]

@@ -9,7 +9,7 @@ import type { Approval, ApprovedStep } from '../plan/approval.ts';
 export const approvalText = (approval: Approval): string =>
   deflateRawSync(JSON.stringify(approval), { level: 9 }).toString('base64');
 
-/** Limit in bytes for the unpacked text, because a short input could unpack to one without end. */
+/** Limits the unpacked size, because a short input could unpack to an enormous text. */
 const UNPACKED = 64 * 2 ** 20;
 
 /** Reads the text that `approvalText` wrote; '' gives null. @throws DeployError E_APPROVAL */

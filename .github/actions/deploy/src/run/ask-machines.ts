@@ -15,7 +15,10 @@ import type { Machines } from './fleet.ts';
 import type { RunOptions, RunState } from './run-state.ts';
 import { withCauses } from './with-causes.ts';
 
-/** Finds the causes of what is not healthy: if asked to, and by itself if a run that changed something failed. */
+/**
+ * Finds the causes of unhealthy nodes: for `diagnose`, after a run has failed in a step, and when a run that changes
+ * nothing has found errors.
+ */
 export async function explain(options: RunOptions, machines: Machines, state: RunState): Promise<void> {
   const hasFailed = state.problems.length > 0 && state.records.length > 0;
   const isSick = state.findings.some(({ severity }) => severity === 'error') && VERBS[options.mode].kind !== 'change';
@@ -25,7 +28,7 @@ export async function explain(options: RunOptions, machines: Machines, state: Ru
   if (world === null) return;
   const answers = await probe(options, machines, questions(cluster, world));
   const found = diagnose(cluster, world, answers, changesOf(state));
-  // The report of any other run says what is not deployed.
+  // Other runs list what is not deployed elsewhere in their report.
   state.diagnoses = options.mode === 'diagnose' ? found : found.filter(({ code }) => code !== 'D_NOT_DEPLOYED');
   state.findings = withCauses(state.findings, state.diagnoses);
   if (options.mode !== 'diagnose') return;
@@ -58,8 +61,7 @@ export async function collectLogs(options: RunOptions, machines: Machines): Prom
 }
 
 /**
- * Checks machines that will carry something of this cluster for the first time, and machines with a restart, before
- * anything changes there.
+ * Before anything changes, checks the machines that get their first service of this cluster or that have a restart.
  * @returns problems that must stop the run, and notes for its report
  */
 export async function preflight(

@@ -8,14 +8,14 @@ import type { RunPolicy } from './contract.ts';
 
 interface Options extends Pick<RunPolicy, 'onProgress' | 'signal'> {
   readonly ask: (leader: string) => Promise<RunningJobs>;
-  /** For all waits of the run together. */
+  /** The limit for all waits of the run together. */
   readonly limitMs: number;
   /** Whether the run may restart nodes after that limit, even if jobs still run. */
   readonly mayInterrupt: boolean;
   readonly pollMs?: number;
 }
 
-/** Waits for StarRocks' own jobs before steps that would make them start again. All waits of a run share one limit. */
+/** Waits for StarRocks' own jobs before steps that would make them start over. All waits of a run share one limit. */
 export class JobWaits {
   readonly #options: Options;
   #leftMs: number;
@@ -48,7 +48,7 @@ export class JobWaits {
     return true;
   };
 
-  /** Sentences for the reader of the report; [] if no job was set back. */
+  /** Notes for the report; [] if no job was disturbed. */
   get notes(): string[] {
     if (this.#disturbed.size === 0) return [];
     return [
@@ -67,7 +67,7 @@ const stillRunning = (jobs: RunningJobs, seconds: number): Problem => ({
 
 const listed = (jobs: RunningJobs): string => [...jobs].map(([kind, count]) => plural(count, kind)).join(', ');
 
-/** BEs do the work of these jobs, and the leader directs it. */
+/** Whether the steps stop a BE, which runs these jobs, or the leader, which directs them. */
 function setsBack(steps: readonly Step[], v: View): boolean {
   const stops = stoppedNodes(steps.flatMap(step => step.operations));
   const backends = holders(v).filter(node => !drainedEmpty(node));

@@ -9,14 +9,15 @@ import type { RunPolicy } from './contract.ts';
 interface Options extends Pick<RunPolicy, 'onProgress' | 'signal' | 'tablets'> {
   readonly steps: readonly Step[];
   readonly observe: (before: World) => Promise<World>;
-  /** How long StarRocks may repair no tablet before the others count as permanently unhealthy. */
+  /** If StarRocks repairs no tablet for this long, the remaining ones count as permanently unhealthy. */
   readonly patienceMs?: number;
   readonly pollMs?: number;
 }
 
 /**
- * Waits while StarRocks repairs tablets, if the run will stop BEs. Another run may have restarted a BE a moment ago, and
- * this run would take the tablets that still lack a replica for permanently unhealthy. Returns the world after the wait.
+ * If the run will stop BEs, waits while StarRocks repairs tablets. Another run may have just restarted a BE, and this
+ * run would otherwise treat the tablets that still lack a replica as permanently unhealthy.
+ * @returns the world after the wait
  */
 export async function awaitRepairs(v: View, options: Options): Promise<World> {
   const { steps, observe, onProgress, signal, tablets, patienceMs = 60_000, pollMs = 2000 } = options;
@@ -44,7 +45,7 @@ export async function awaitRepairs(v: View, options: Options): Promise<World> {
 
 /** Number of unhealthy tablets that StarRocks can repair now. */
 function repairable({ desired, memory, rows, frontends }: View): number {
-  // During a release change it repairs none, and the number from before the change is saved.
+  // Repair is off during a release change, and the number from before the change is saved on the FE machines.
   const isHeld = frontends.some(node => node.machine?.fe.state.unhealthy !== undefined);
   const isShort =
     takersOf(rows?.backends ?? []) < desired.default_replication_num || (memory.dead_before?.size ?? 0) > 0;

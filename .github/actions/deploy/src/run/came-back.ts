@@ -6,16 +6,16 @@ import { execOnce } from '../ssh/reach.ts';
 import { machinesOf, type World } from '../world/world.ts';
 import type { RunOptions } from './run-state.ts';
 
-/** Part of the note that the record of a run keeps about a machine which it could not reach. observe.sh looks for it. */
+/** A phrase in a run's record about a removed machine that the run could not reach. observe.sh searches for it. */
 export const UNSEEN = 'leaves the cluster unseen';
 
-/** Most of these machines are gone for good, and a run does not wait for them longer. */
+/** Most of these machines are gone for good, so a run waits only briefly for them. */
 const LIMIT_MS = 4000;
 const LIST = "docker ps -a --no-trunc --format '{{json .}}'";
 
 /**
- * Finds machines that left the cluster while nobody reached them, and whose containers run again since they have power.
- * Neither StarRocks nor cluster.yaml knows them any more.
+ * Finds machines that were removed from the cluster while unreachable, and whose containers run again now that they are
+ * back on. Neither StarRocks nor cluster.yaml knows them any more.
  */
 export async function cameBack(options: RunOptions, { hosts }: World): Promise<CompiledHost[]> {
   const unseen = new Set([...machinesOf(hosts).values()].flatMap(({ left_unseen = [] }) => left_unseen));

@@ -9,5 +9,5 @@ const cancelled = (when: string): Problem =>
 
 export const cancelledBefore = (what: string): Problem => cancelled(`before ${what}`);
 
-/** Everything that the run had begun is among its steps. */
+/** The report still lists every step that the run had begun. */
 export const cutShort = cancelled('while it waited for an answer');

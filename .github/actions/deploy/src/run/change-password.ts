@@ -23,7 +23,7 @@ import { newState, type RunOptions } from './run-state.ts';
 import { prepare, type RunInput } from './start.ts';
 import { unreachedProblems } from './unreached-problems.ts';
 
-/** Both passwords of a user, with the environment variables by which people know them. */
+/** A user's old and new password, with the environment variables that hold them. */
 export interface Change extends PasswordChange {
   readonly user: string;
   readonly oldVariable: string;
@@ -31,8 +31,8 @@ export interface Change extends PasswordChange {
 }
 
 /**
- * Gives the user for deploys another password on a running cluster, and checks it by a login at every FE. A run that was
- * killed is finished by the next one.
+ * Changes the password of the deploy user on a running cluster, and verifies it by logging in at every FE. If the run
+ * is killed, the next one finishes the change.
  * @throws DeployError for a problem that a person must fix first
  */
 export async function changePassword(
@@ -48,7 +48,7 @@ export async function changePassword(
   checkNoChoice(input, 'The password is the same on all hosts, so it cannot be changed on some of them.');
   const newVariable = variable ?? newVariableOf(oldVariable);
   const wanted = readNewPassword(value ?? env[newVariable], newVariable);
-  // The user may have none yet.
+  // The user may have no password yet.
   const isGiven = secretValue(input.password ?? env[oldVariable]) !== '';
   const options = await prepare({ ...input, password: isGiven ? input.password : '' }, env, onProgress, signal);
   const secrets = [...options.secrets, wanted];
@@ -56,7 +56,7 @@ export async function changePassword(
 }
 
 interface Progress {
-  /** None if there is nothing to do. */
+  /** Empty if there is nothing to do. */
   readonly steps: OwnSteps;
   hosts: readonly HostReport[];
   readonly problems: Problem[];
@@ -77,7 +77,7 @@ interface Run {
 /** A follower replays the leader's journal, usually within a second. */
 const REPLAY: Patience = { limitMs: 30_000, pauseMs: 500 };
 
-/** One run from observation to report. Problems are in the report; only defects of ours are thrown. */
+/** Changes the password and returns the report. Problems go into the report; only bugs in this program are thrown. */
 export async function runChange(options: RunOptions, change: Change, replay = REPLAY): Promise<RunReport> {
   const { desired, signal, secrets, provenance } = options;
   const started = new Date();
@@ -134,7 +134,7 @@ async function carryOut(run: Run): Promise<void> {
 
 interface Leader {
   readonly rows: ClusterRows;
-  /** Another FE if the leader's machine was not reached: it passes statements on to the leader. */
+  /** The leader; or, if its machine was not reached, another FE, which forwards statements to the leader. */
   readonly ask: Ask;
   readonly password: string | null;
 }
@@ -180,7 +180,10 @@ const planned = ({ password }: Leader, { user, newVariable }: Change) => ({
   reason: `${user} ${password === null ? 'has none yet, and gets' : 'gets'} the one in ${newVariable}`,
 });
 
-/** Logs in anew at every registered FE. @returns a line for each */
+/**
+ * Logs in at every registered FE with a new connection.
+ * @returns the outcome for each
+ */
 async function loginEverywhere(fes: readonly Ask[], run: Run, { frontends }: ClusterRows): Promise<HostReport[]> {
   const registered = frontends.map(({ host }) => host);
   const declared = run.options.desired.cluster.hosts.map(({ address }) => address);
@@ -223,13 +226,13 @@ function reportOf({ options, machines, change, progress }: Run, started: Date): 
   return {
     ...report,
     ...{ outcome, steps: steps.all },
-    // Where no FE was asked, its reader wants to know why.
+    // If no FE was asked, keep the general host reports, which say why.
     hosts: hosts.length === 0 && problems.length > 0 ? report.hosts : hosts,
     ...(outcome === 'changed' || outcome === 'converged' ? { todo: todo(change) } : {}),
   };
 }
 
-/** The secret that the workflows read, whatever the variable is called. */
+/** The secret that the workflows read, whichever variable cluster.yaml names. */
 const ON_GITHUB = 'STARROCKS_PASSWORD';
 
 function todo({ old, wanted, oldVariable, newVariable }: Change): string {

@@ -10,7 +10,7 @@ export function chosenHosts({ hosts }: Pick<ClusterJson, 'hosts'>, wanted: reado
   return wanted.length === 0 ? hosts : hosts.filter(({ address }) => wanted.includes(address));
 }
 
-/** Returns the declared hosts that a run is about. */
+/** Returns the declared hosts that the run was asked to cover. */
 export const requestedHosts = ({
   desired,
   request,
@@ -18,7 +18,7 @@ export const requestedHosts = ({
   desired.cluster.hosts.filter(({ address }) => choosesHost(request, address));
 
 /**
- * Refuses a choice of hosts or of a service.
+ * Throws if hosts or a service were selected for a run that always covers the whole cluster.
  * @param why a sentence that says why the run is for the whole cluster
  * @throws DeployError E_INPUT
  */

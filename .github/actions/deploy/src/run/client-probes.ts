@@ -22,7 +22,9 @@ interface ProbesOptions extends ClientAccess {
   readonly proxies: readonly Gate[];
 }
 
-/** How often each FE gets each question, unless there are so many FEs that all would get more than the rate below. */
+/**
+ * The interval at which each FE gets each probe. With many FEs it grows, so that probes stay `LEAST_PAUSE_MS` apart.
+ */
 const EACH_MS = 250;
 const LEAST_PAUSE_MS = 10;
 const ANSWER_MS = 3000;
@@ -30,8 +32,8 @@ const ANSWER_MS = 3000;
 const CONNECT_MS = 500;
 
 /**
- * Plays clients of the cluster while a run changes nodes, and measures what they notice. Begins with the first operation
- * that stops or starts a node. No step waits for a probe, and no probe keeps the process alive.
+ * Simulates clients while a run changes nodes, and measures the interruptions that they see. Starts with the first
+ * operation that stops or starts a node. No step waits for a probe, and no probe keeps the process alive.
  */
 export class ClientProbes {
   readonly #leader: string;
@@ -51,7 +53,7 @@ export class ClientProbes {
     this.#reader = new ClientSession(options, fe => this.isAway(fe));
   }
 
-  /** Returns the same fleet. The probes learn from it which FEs are stopped on purpose, and who leads. */
+  /** Wraps the fleet, so that the probes see which FEs are stopped on purpose and which FE leads. */
   watch(fleet: Fleet): Fleet {
     return {
       get locked() {
@@ -73,7 +75,10 @@ export class ClientProbes {
     return this.#result === null && this.#meter?.isAway(fe) === true;
   }
 
-  /** Sends a statement of a client once, and counts it if the probes have begun. @returns why it failed; null if it did not */
+  /**
+   * Sends a client's statement once, and counts it if the probes have started.
+   * @returns why it failed; null if it succeeded
+   */
   async measure(kind: StatementKind, send: () => Promise<unknown>): Promise<string | null> {
     const ends = this.#meter?.sends(kind, performance.now());
     const error = await send().then(() => null, errorHeadline);
@@ -146,7 +151,7 @@ export class ClientProbes {
   }
 }
 
-/** Connects, asks and leaves, as a client does that knows all these ways. */
+/** Whether a new client gets an answer through any of the proxies: it connects, sends one query and disconnects. */
 async function isServed({ proxies, user, password }: ProbesOptions): Promise<boolean> {
   for (const { connect } of proxies) {
     try {

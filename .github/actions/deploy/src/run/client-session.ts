@@ -10,19 +10,19 @@ export interface ClientAccess extends Account {
   readonly query_port: number;
 }
 
-/** Whether the run has stopped this FE, or is stopping it. Such an FE waits until its clients are gone. */
+/** Whether the run has stopped this FE or is stopping it. A stopping FE waits until its clients have disconnected. */
 export type IsAway = (fe: string) => boolean;
 
-/** StarRocks wants no more than one load a second from a client, and each INSERT is one. */
+/** StarRocks recommends at most one load a second from a client, and each INSERT is a load. */
 export const STATEMENT_EACH_MS = 1000;
 
 /**
- * A statement hangs on a silent BE until the leader calls that dead, for up to 44 s. If a client leaves before that, its FE
- * accepts no others for 40 s (seen).
+ * A statement hangs on a silent BE for up to 44 s, until the leader marks the BE dead. If the client disconnects before
+ * that, its FE has been seen to accept no other client for 40 s.
  */
 export const STATEMENT_LIMIT_MS = 60_000;
 
-/** Chooses FEs as a client does that knows all of them: it stays with one until that fails. */
+/** Chooses an FE like a client that knows all of them: it stays with one FE until that fails. */
 export class FrontendChoice {
   readonly #frontends: readonly Ask[];
   readonly #isAway: IsAway;
@@ -33,7 +33,10 @@ export class FrontendChoice {
     this.#isAway = isAway;
   }
 
-  /** Connects to the first FE that accepts it. @throws the error of the last one */
+  /**
+   * Connects to the first FE that accepts the connection.
+   * @throws the error of the last FE
+   */
   open<T>(connect: (fe: Ask) => Promise<T>): Promise<T> {
     return connectToAny(this.#inTurn(), connect, { noCandidate: new Error('No FE runs') });
   }
@@ -51,7 +54,7 @@ export class FrontendChoice {
   }
 }
 
-/** A connection of a pool: if its FE closes it between two statements, the next one gets another, and nothing has failed. */
+/** Acts like a pooled connection: if the FE closes it between two statements, it reconnects without an error. */
 export class ClientSession {
   readonly #access: ClientAccess;
   readonly #choice: FrontendChoice;

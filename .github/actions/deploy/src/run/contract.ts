@@ -13,12 +13,13 @@ export interface Scope {
   readonly answers: 'all' | readonly string[];
 }
 
-/** The machines and the cluster, as the loop needs them. */
+/** The machines and the cluster, as `converge` needs them. */
 export interface Fleet {
   observe(before: World, what: Scope): Promise<World>;
   /**
-   * Carries out one operation. After a step's last one, `then` lets it observe the machine in the same exchange.
-   * @param told gets how far a long operation is: `41 % of 120 GB`
+   * Runs one operation.
+   * @param then `observe` also observes the machine in the same round trip, after a step's last operation
+   * @param told receives the progress of a long operation, such as `41 % of 120 GB`
    * @throws DeployError
    */
   run(operation: Operation, then: 'more' | 'observe', told?: (progress: string) => void): Promise<void>;
@@ -55,7 +56,7 @@ export interface RunPolicy {
   readonly signal: AbortSignal;
   /** Waits for work that these steps would disturb. Returns whether it has waited, or why the steps may not begin. */
   readonly awaits?: (steps: readonly Step[], v: View) => Promise<boolean | Problem>;
-  /** Tells more about unhealthy tablets than their number. */
+  /** Adds details about unhealthy tablets to progress messages and problems. */
   readonly tablets?: {
     describe(v: View): Promise<string>;
     explain(problem: Problem, v: View): Promise<Problem>;

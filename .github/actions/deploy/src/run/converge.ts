@@ -19,14 +19,14 @@ export interface Convergence {
   readonly world: World;
   readonly records: readonly StepRecord[];
   readonly problems: readonly Problem[];
-  /** Changes that a later run has to make; null if this one ended before the planner named them. */
+  /** Changes that are left for a later run; null if this run ended before the planner listed them. */
   readonly waiting: readonly Postponed[] | null;
 }
 
 type Wait = Extract<Next, { kind: 'wait' }>;
 type Wave = Extract<Next, { kind: 'wave' }>;
 
-/** How often the cluster is asked while something is waited for. */
+/** The interval at which the cluster is polled during a wait. */
 const POLL_MS = 200;
 const DAYS_POLL_MS = 1000;
 
@@ -61,10 +61,10 @@ class Rounds {
   readonly #loops = new CrashLoops();
   readonly #seen = new LastSeen();
   readonly #repeats = new Repeats();
-  /** Problems of steps that the cluster does not need. */
+  /** Problems of optional steps. They do not stop the run, and are reported at its end. */
   readonly #late: Problem[] = [];
   #world: World;
-  /** Whether the last observation covered everything. An old one permits no step. */
+  /** Whether the last observation covered everything. No step may start from a partial one. */
   #fresh = true;
   /** Whether the silent machines were asked once more since the last wave. */
   #askedAgain = false;
@@ -136,7 +136,7 @@ class Rounds {
     return null;
   }
 
-  /** The machines of draining BEs tell how long their drains have lasted, and the wait has not asked them. */
+  /** Observes the machines of draining BEs before ending: they record how long each drain has lasted. */
   async #endedDraining({ waiting = [] }: Wait, v: View): Promise<Convergence> {
     const draining = holders(v).filter(({ row }) => row?.system_decommissioned === true);
     await this.#look({ machines: [...new Set(draining.map(({ host }) => host.address))], answers: [] });
@@ -168,12 +168,12 @@ class Rounds {
     return this.#spare(steps.map(({ host, service }) => nodeKey(host ?? '', service ?? '')));
   }
 
-  /** If the machines and the cluster do not answer in time after a cancellation, the last world stays. */
+  /** Observes again. If there is no answer in time after a cancellation, keeps the last world. */
   async #look(what: Scope): Promise<void> {
     this.#world = (await this.#grace.within(GRACE_MS.observe, this.#fleet.observe(this.#world, what))) ?? this.#world;
   }
 
-  /** Goes on without what the cluster does not need. */
+  /** Tells the planner to skip these optional waits or nodes from now on. */
   #spare(what: readonly string[]): null {
     this.#memory.spared = [...(this.#memory.spared ?? []), ...what];
     return null;

@@ -7,8 +7,8 @@ import { FIND_THE_CAUSE } from './explained.ts';
 /** Restarts of a container after which its node may count as crashing. */
 const RESTARTS = 3;
 /**
- * The node must also crash for this part of the time limit. Docker tries again after 0.1 s, 0.2 s, 0.4 s and so on, so
- * three restarts may take less than a second, while an old process still holds the port.
+ * The node must also have crashed for this share of the wait's timeout. Docker retries after 0.1 s, 0.2 s, 0.4 s and so
+ * on, so three restarts may take less than a second, while an old process still holds the port.
  */
 const PATIENCE = 0.1;
 
@@ -17,11 +17,11 @@ interface Seen {
   readonly at: number;
 }
 
-/** Finds nodes that exit after every start while a run waits for them, so that it need not wait for the whole limit. */
+/** Detects nodes that exit after every start, so that a run does not wait for them until the timeout. */
 export class CrashLoops {
   readonly #first = new Map<string, Seen>();
 
-  /** Returns the first of these nodes that crashes for a reason that does not pass by itself; null if none does. */
+  /** Returns the first of these nodes that keeps crashing for a permanent reason; null if there is none. */
   async found(
     fleet: Fleet,
     nodes: readonly Node[],
@@ -31,7 +31,7 @@ export class CrashLoops {
       const ends = this.#ends(node, limitSeconds);
       if (ends === 0) continue;
       const log = await fleet.logs(node.host.address, node.service.name).catch(() => null);
-      // An FE that misses the other FEs exits too, and recovers together with them: count its exits from zero again.
+      // An FE that cannot reach the other FEs also exits, and recovers with them: restart its count.
       if (log === null || endedNormally(log)) this.#first.delete(node.key);
       else return { node, problem: crashing(node, ends) };
     }

@@ -32,9 +32,9 @@ function commandsOf(host: CompiledHost): string[] {
   return [
     '',
     `# ${host.address}: ${services.map(({ name }) => name).join(', ')}`,
-    // ssh reads the commands as input: on lines of their own, they would run on the local machine if ssh fails.
+    // Pass the commands as ssh's input: as separate lines, they would run on the local machine if ssh failed.
     `ssh${port}${jump} ${quote(`${ssh.user}@${ssh.host}`)} sh -e <<'END'`,
-    // With these variables of the machine, Compose would end another project.
+    // If the machine sets these variables, Compose would stop another project.
     `${sudo}env -u COMPOSE_FILE -u COMPOSE_PROJECT_NAME docker compose --project-directory ${quote(host.deploy_dir)} down`,
     `${sudo}rm -rf --one-file-system ${[host.deploy_dir, ...outside].map(quote).join(' ')}`,
     'END',

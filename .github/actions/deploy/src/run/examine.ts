@@ -16,7 +16,7 @@ import type { RunOptions } from './run-state.ts';
 export interface ExaminedMachine {
   readonly host: CompiledHost;
   readonly machine: HostWorld;
-  /** The result of every condition that matters there. */
+  /** The result of every condition that applies to this machine. */
   readonly found: readonly Found[];
 }
 
@@ -28,7 +28,7 @@ export interface Examination {
 
 type Answered = Examined & Required<Pick<Examined, 'answer'>>;
 
-/** Adds to the facts of each machine what the others have found out about it. */
+/** Adds to each machine's facts what the other machines have found out about it. */
 function withWhatOthersKnow(all: readonly Answered[]): Answered[] {
   if (all.length < 2) return [...all];
   const own = ownAddresses(all);
@@ -47,7 +47,7 @@ function withWhatOthersKnow(all: readonly Answered[]): Answered[] {
 /** A package may need a large download. */
 const CHANGE_MS = 30 * 60_000;
 
-/** Looks at the chosen machines of cluster.yaml, deployed or not, and prepares them, over one connection to each. */
+/** Checks and prepares the chosen machines of cluster.yaml, deployed or not, over one connection to each. */
 export class Examiner {
   readonly #options: RunOptions;
   readonly #hosts: readonly CompiledHost[];
@@ -96,8 +96,8 @@ export class Examiner {
   }
 
   /**
-   * Makes these changes in their order, as root. The machine ends a change that it began, also without this program.
-   * @returns null, or why one failed: then the later ones are not made
+   * Applies these changes in order, as root. A change that has begun finishes even if this program ends.
+   * @returns null on success; otherwise why a change failed, and the later ones are skipped
    */
   async make({ host, machine }: Omit<ExaminedMachine, 'found'>, changes: readonly Change[]): Promise<string | null> {
     const { connections } = this.#machines;

@@ -27,20 +27,20 @@ export interface MachinesOptions {
   readonly parallelism: number;
   /** Values that no output may show. */
   readonly secrets: readonly string[];
-  /** Values for conf files by the run's environment variables. */
+  /** Secret values, by the name of their environment variable. */
   readonly service_secrets?: Readonly<Record<string, string>>;
 }
 
-/** The machines of one run with the cluster on them. */
+/** The machines of one run, and the cluster that runs on them. */
 export class Machines implements Fleet {
   readonly #declared: readonly CompiledHost[];
-  /** Machines with everything that they carry, declared or leaving. */
+  /** By address, each machine with all its services, declared or leaving. */
   readonly #hosts: Map<string, CompiledHost>;
   readonly connections: Connections;
   readonly #sessions: Sessions;
   readonly live: LiveCluster;
   readonly #signal: AbortSignal | undefined;
-  /** Settings that nodes have taken since the last observation. */
+  /** Live settings that were applied since the last observation. */
   readonly #given: SetSettings[] = [];
 
   constructor({ desired, provenance, connection, password, parallelism, secrets, ...rest }: MachinesOptions) {
@@ -70,12 +70,12 @@ export class Machines implements Fleet {
 
   /**
    * Connects to all machines.
-   * @param history what git says about earlier deploys, where that decides what is read
-   * @returns the first observation of them and of the cluster
+   * @param history facts from git about earlier deploys, which decide what else is read
+   * @returns the first observation of the machines and the cluster
    */
   async connect(history: Pick<World, 'old_variables'> = {}): Promise<World> {
     const hosts = await this.observeMachines();
-    // `observe` sends no question to nodes of machines without containers, so test here whether these forward ports.
+    // `observe` opens no tunnel to machines without containers, so test their port forwarding here.
     const bare = [...this.#hosts.values()].filter(({ address }) => {
       const answer = hosts[address];
       return answer?.known === true && answer.value.containers.length === 0;
@@ -87,7 +87,7 @@ export class Machines implements Fleet {
     return { ...world, hosts: this.connections.withoutDeaf(world.hosts) };
   }
 
-  /** Makes the part of the first observation that needs no StarRocks. */
+  /** Observes only the machines, which needs no running StarRocks. */
   observeMachines(): Promise<World['hosts']> {
     return this.#observed(this.#declared);
   }
@@ -112,8 +112,8 @@ export class Machines implements Fleet {
     const peers = this.#peersOf(chosen);
     const machines = [...new Set([...chosen, ...peers.map(({ address }) => address)])];
     const asked = [...this.#hosts.values()].filter(({ address }) => of === 'all' || of.includes(address));
-    // Nodes are asked while their machines are observed, so the old state of these machines must not decide who is
-    // asked.
+    // Nodes are queried while their machines are being observed, so the old state of those machines must not decide
+    // which nodes are queried.
     const settled = Object.fromEntries(Object.entries(before.hosts).filter(([address]) => !machines.includes(address)));
     const again = async (address: string) => {
       const peer = peers.find(host => host.address === address);
@@ -127,7 +127,7 @@ export class Machines implements Fleet {
     ]);
     const hosts = { ...before.hosts, ...Object.fromEntries(seen) };
     const cluster = await this.live.withTables(rows, hosts);
-    // These BEs were asked at a port where they do not listen, or no longer.
+    // The port of these BEs has changed, so the first query went to the wrong one.
     const moved = asked.filter(host => hasMovedPort(host, before.cluster, cluster));
     const [late, moving] = await Promise.all([
       this.live.answers(moved, settled, cluster),
@@ -144,7 +144,7 @@ export class Machines implements Fleet {
     return { ...world, switches, ...blacklists };
   }
 
-  /** The address of clients leaves one machine for another, so a look at one of them is a look at all that were reached. */
+  /** keepalived moves the clients' address between its machines, so they are always observed together. */
   #peersOf(addresses: readonly string[]): readonly CompiledHost[] {
     const peers = placesOf(this.#declared).tools.flatMap(({ host, service }) =>
       service.kind === 'keepalived' && this.connections.addresses.includes(host.address) ? host : [],
@@ -163,7 +163,7 @@ export class Machines implements Fleet {
       await this.live.apply(statement, { told, signal: this.#signal });
       if (statement.kind === 'setSettings') this.#given.push(statement);
     } catch (error) {
-      // Without this, each further run would try the same in vain.
+      // Record the refusal, or every later run would try the same live change in vain.
       if (statement.kind === 'setSettings' && error instanceof DeployError && error.problem.code === 'E_SETTING') {
         const { service, node, expects, digest } = statement;
         await orNull(this.#sessions.run({ kind: 'decline', host: node.host, service, expects, digest }, 'more'));
@@ -209,13 +209,16 @@ export function machinesAt(hosts: readonly CompiledHost[], options: MachinesOpti
   return new Machines({ ...options, desired: { ...desired, cluster: { ...desired.cluster, hosts } } });
 }
 
-/** Returns the world before any node was asked whether it answers. @param rows null if no FE was asked for them */
+/**
+ * Returns a world in which no node has been queried yet.
+ * @param rows null if no FE was asked for its rows
+ */
 export function firstWorld(hosts: World['hosts'], rows: ClusterRows | null): World {
   const cluster = rows === null ? unknown('not asked yet') : known(rows);
   return { hosts, cluster, leaving: [], answers: {}, switches: {} };
 }
 
-/** Adds what leaves a machine to what stays there. */
+/** Merges the services that leave a machine with those that stay on it. */
 function together(stays: CompiledHost | undefined, leaves: CompiledHost): CompiledHost {
   if (stays === undefined) return leaves;
   return { ...stays, fe: stays.fe ?? leaves.fe, be: [...stays.be, ...leaves.be] };

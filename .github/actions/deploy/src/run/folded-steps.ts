@@ -3,8 +3,8 @@ import { nodeKey } from '../world/world.ts';
 import type { RunState } from './run-state.ts';
 
 /**
- * Leaves out the steps that take a BE off the blacklist after a stop of the same run: to a reader, they are the end of that
- * stop. One that has failed stays, and so does one that finishes the work of a killed run.
+ * Hides the steps that take a BE off the blacklist after this run stopped it: to the reader, they are part of that
+ * stop. A failed step stays visible, and so does one that finishes the work of a killed run.
  */
 export function withFoldedReadmissions(state: RunState): RunState {
   const { plan } = state;
@@ -19,7 +19,10 @@ export function withFoldedReadmissions(state: RunState): RunState {
   };
 }
 
-/** Returns a function that takes steps in their order, and says of each whether it readmits a BE that an earlier one took out. */
+/**
+ * Returns a function to call with each step in order. It says whether the step readmits a BE that an earlier step
+ * blacklisted.
+ */
 function endsOfStops(): (step: Step) => boolean {
   const takenOut = new Set<string>();
   return ({ action, operations }) => {

@@ -3,8 +3,8 @@ import type { Machines } from './fleet.ts';
 import { GRACE_MS, Grace } from './grace.ts';
 
 /**
- * Carries out what a run is for. A problem ends it, and so does a cancellation, soon after it; both are reported. Only
- * defects of ours are thrown.
+ * Waits for the main work of a run. Passes its problem to `fails`, or `cutShort` if it has not ended soon after a
+ * cancellation. Only bugs in this program are thrown.
  */
 export async function carriedOut(
   signal: AbortSignal,

@@ -1,6 +1,6 @@
 /**
- * Limits how long a cancelled run goes on. A runner kills it about ten seconds after it asked it to end, and by then
- * the run must have reported where it stopped. Each signal has one Grace, so that all parts count from the same moment.
+ * Limits how long a cancelled run continues. A runner kills the run about ten seconds after cancelling it, and by then
+ * the run must have reported where it stopped. Each signal has one instance, so all parts count from the same moment.
  */
 export class Grace {
   static readonly #all = new WeakMap<AbortSignal, Grace>();
@@ -48,7 +48,7 @@ export class Grace {
 export const GRACE_MS = {
   /** An operation that runs on a machine, or a statement. */
   operation: 3000,
-  /** One more question for the cluster's rows. */
+  /** One more read of the cluster's rows. */
   observe: 4000,
   /** The whole run except its record. */
   run: 4500,

@@ -7,7 +7,7 @@ import type { Machines } from './fleet.ts';
 import { GRACE_MS, Grace } from './grace.ts';
 import { learn, type RunOptions, type RunState } from './run-state.ts';
 
-/** The report that remains if the runner kills this run before it ends. */
+/** Returns the report that remains if the runner kills this run before it ends. */
 export function unfinished(report: RunReport, { provenance }: RunOptions, world: World): RunReport {
   const cutOff = problem({
     code: 'E_CUT_OFF',
@@ -19,8 +19,8 @@ export function unfinished(report: RunReport, { provenance }: RunOptions, world:
 }
 
 /**
- * Writes on the machines who changed what, when and why: on each machine that was touched. If one of these leaves or is
- * busy, every locked machine gets the record too. Does nothing after a run that changed nothing.
+ * Writes the audit record (who changed what, when and why) on each machine that the run touched. If one of these is
+ * leaving or busy, every locked machine gets the record too. Does nothing if the run changed nothing.
  */
 export async function keepRecord(
   { desired: { cluster }, provenance, secrets, signal }: RunOptions,
@@ -32,7 +32,7 @@ export async function keepRecord(
   const begun = state.records.filter(({ outcome }) => outcome !== 'not-begun');
   if (freed.length === 0 && begun.length === 0) return {};
   const record = redactData(auditRecord(report(), provenance.repository, state.before), secrets);
-  // A record is written under the machine's lock, which is free now.
+  // Writing a record needs the machine's lock, so take the locks that this run has just freed.
   const locking = freed.map(host => orNull(machines.open(host).then(session => session.lock())));
   await Grace.of(signal).within(GRACE_MS.record, Promise.all(locking));
   const stays = (address: string | null): boolean =>
@@ -47,7 +47,10 @@ export async function keepRecord(
   return { record };
 }
 
-/** Writes the record on these locked machines. @returns a sentence about those that did not take it; [] if all did */
+/**
+ * Writes the record on these locked machines.
+ * @returns a note about those on which that failed; [] if there are none
+ */
 export async function writeRecord(
   machines: Machines,
   keepers: ReadonlySet<string>,

@@ -23,7 +23,7 @@ export class LastSeen {
       .filter(address => world.hosts[address]?.known === false && this.#hosts[address] !== undefined);
   }
 
-  /** Returns a problem for each silent machine, unless nothing was left to do when they answered last. */
+  /** Returns a problem for each silent machine, unless nothing was left to do when these machines last answered. */
   missed(v: View): readonly Problem[] {
     const silent = this.silent(v);
     if (silent.length === 0) return [];

@@ -13,8 +13,9 @@ import type { Machines } from './fleet.ts';
 import type { RunOptions } from './run-state.ts';
 
 /**
- * Adds what only files tell: which settings change, and the nodes that cluster.yaml no longer names. A machine that
- * leaves and is not reached stops no run, because SQL does what is left to do for it.
+ * Adds what an observation does not show: which settings change, which nodes were removed from cluster.yaml, and which
+ * tables have few replicas. An unreachable machine that is leaving does not stop the run, because SQL alone can remove
+ * its nodes.
  */
 export async function withLeaving(
   options: RunOptions,
@@ -49,7 +50,7 @@ export async function withLeaving(
   return { world, notes: [...notes, ...returned.map(runsAgain)] };
 }
 
-/** The question is about every table, so it is asked only if the answer can keep data from moving. */
+/** This queries every table, so it runs only if the answer could block a move of data folders. */
 async function singleReplicas(
   desired: ClusterJson,
   machines: Machines,
@@ -60,7 +61,7 @@ async function singleReplicas(
   return thin?.known === true ? { single_replica_tables: thin.value.one_replica } : {};
 }
 
-/** This question is about every table too, so it is asked only if a BE with tablets may have to stop. */
+/** This also queries every table, so it runs only if a BE with tablets may have to stop. */
 async function lowReplicas(
   { desired, request }: RunOptions,
   machines: Machines,
@@ -85,7 +86,7 @@ const runsAgain = (host: CompiledHost): string =>
 
 export const isLed = ({ cluster }: World): boolean => cluster.known && cluster.value.leader !== null;
 
-/** Only a leader knows all nodes that leave. Returns true if it has named some since the run began. */
+/** Whether the leader has shown more leaving nodes since the run began. Only a leader knows them all. */
 export async function moreLeave({ generated, desired, signal }: RunOptions, world: World | null): Promise<boolean> {
   if (signal.aborted || world === null || !isLed(world)) return false;
   const leaving = await leavingHosts(generated, desired.cluster, world);

@@ -13,7 +13,7 @@ import { unknown } from '../world/world.ts';
 import type { Machines } from './fleet.ts';
 import type { RunOptions, RunState } from './run-state.ts';
 
-/** Opens the bucket through the machines that are reached. */
+/** Opens the bucket of the backups through the reachable machines. */
 export function openBucket(
   { connections }: Pick<Machines, 'connections'>,
   { cluster, timeouts }: Pick<ClusterJson, 'cluster' | 'timeouts'>,
@@ -24,7 +24,7 @@ export function openBucket(
   return new BackupBucket(settings, { machines, cluster, timeoutMs: timeouts.query * 1000, ...patience });
 }
 
-/** Looks into the bucket, because no machine remembers backups. */
+/** Reports late or flawed backups. Reads the bucket, because the machines keep no record of backups. */
 export async function lookAtBackups(
   { desired: { cluster }, mode, service_secrets = {} }: RunOptions,
   machines: Machines,
@@ -38,7 +38,7 @@ export async function lookAtBackups(
     const { good, flawed } = standingOf(await owned(found, machines), backup.databases);
     const all = good.map(one => ({ begun: begunIn(one), proven: one.proven }));
     const now = new Date();
-    // StarRocks restores a cluster snapshot only as a whole, so none can prove itself.
+    // StarRocks restores a cluster snapshot only as a whole, so it cannot be proved by a trial restore.
     const isDue = ({ kind }: Deviation) => cluster.shared_data === undefined || kind !== 'no-proven-backup';
     const findings = [
       ...(flawed === null ? [] : [flawedBackup(flawed.backup.name, flawed.flaw)]),
@@ -48,7 +48,7 @@ export async function lookAtBackups(
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
     const { message, hint } = error.problem;
-    // A person at a terminal may lack the keys. Where nobody looks, silence would pass for health.
+    // A person at a terminal may lack the keys. In an unattended drift check, silence would look like health.
     return VERBS[mode].watchesDrift
       ? { advice: [], findings: [unknownBackups(backup, message, hint)] }
       : { advice: [`The age of the last backup is not known. ${message}`], findings: [] };

@@ -81,11 +81,11 @@ export function runReport(options: Asked, machines: Pick<Machines, 'unreached'>,
   };
 }
 
-/** Returns the problems of machines that the run has left out, except those that the run itself met. */
+/** Returns the problems of machines that the run skipped, except those that it has already reported. */
 const failed = ({ problems, waiting }: RunState): Problem[] =>
   failures(waiting).filter(({ code, host }) => !problems.some(one => one.code === code && one.host === host));
 
-/** Returns the other hosts that differ too, for a run on some hosts or one service only. */
+/** For a run that is limited to some hosts or one service, returns the hosts that still differ from cluster.yaml. */
 function elsewhere({ desired, request }: Asked, { world, plan }: RunState): string[] {
   const all = request === undefined || (request.hosts === null && request.service === null);
   if (all || request.intent !== 'converge' || world === null || plan === null) return [];
@@ -105,7 +105,7 @@ function waves({ desired }: Asked, { plan }: RunState): WaveReport[] {
 
 function contract(desired: ClusterJson, { plan, before }: RunState): RowContract | null {
   if (plan === null || before === null || plan.waves.length === 0) return null;
-  // A cluster without a leader has rows too, but nobody has seen them.
+  // A cluster without a leader has rows too, but they could not be read.
   const isKnown = before.cluster.known || lookAt(desired, before).frontends.every(neverRan);
   return isKnown ? rowContract(before, plan.end) : null;
 }
@@ -159,7 +159,7 @@ function stepReport(
 
 function dangers({ mode, desired: { cluster } }: Asked, { plan, before, notes }: RunState): string[] {
   const steps = plan?.waves.flatMap(wave => wave.steps) ?? [];
-  // Who only looks restarts nothing.
+  // A run that only observes restarts nothing.
   const rollout =
     plan === null || before === null || VERBS[mode].kind === 'observe'
       ? []
@@ -174,7 +174,7 @@ function fewReplicas(steps: readonly Step[], world: World | null, desired: Clust
   const hit = steps.some(
     ({ service, action }) => service?.startsWith('starrocks-be') && (RESTARTS.has(action) || action === 'stop'),
   );
-  // Another part of the report has replicas that are missing only for now.
+  // Replicas that are only temporarily missing appear in another part of the report.
   if (!hit || rows?.tablets == null || rows.replicas == null || rows.unhealthy_tablets !== 0) return [];
   if (rows.replicas >= rows.tablets * wanted) return [];
   return [
@@ -190,7 +190,7 @@ function hostReports(options: Asked, machines: Pick<Machines, 'unreached'>, stat
   );
   return [...declared, ...leaving].map(host => {
     const { address } = host;
-    // A new list of the other FEs on a machine is no change of that machine.
+    // Updating a machine's list of the other FEs does not count as a change.
     const steps = state.records.filter(({ step }) => step.host === address && step.action !== 'remember');
     const mine = planned.filter(step => step.host === address && step.action !== 'remember');
     const services = [...new Set([...steps.map(one => one.step), ...mine].flatMap(step => step.service ?? []))];

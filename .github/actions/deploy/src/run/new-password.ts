@@ -2,13 +2,13 @@ import { DeployError } from '../error.ts';
 import { secretValue } from '../repository/secret-value.ts';
 
 export interface NewPassword {
-  /** Environment variable that holds it; null for that of `newVariableOf`. */
+  /** The environment variable that holds the password; null for the default from `newPasswordVariable`. */
   readonly variable: string | null;
   /** The password itself, from an input of a workflow; null: read the variable. */
   readonly value: string | null;
 }
 
-/** Returns the variable that holds the new password unless a person names another. */
+/** Returns the default environment variable for the new password. */
 export const newVariableOf = (oldVariable: string): string => `${oldVariable}_NEW`;
 
 /**

@@ -8,8 +8,8 @@ import type { RunState } from './run-state.ts';
 import { withoutConsequences } from './unreached-problems.ts';
 
 /**
- * Plans for a run that only observes. Reasons why a deploy could not do everything are no failure of the cluster, so they
- * count as left for later.
+ * Plans a deploy for a run that only observes. Obstacles to that deploy are not failures of the cluster, so they are
+ * reported as left for later.
  * @param known problems that the report has already
  */
 export function notDeployed(

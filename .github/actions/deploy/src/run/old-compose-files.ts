@@ -4,7 +4,10 @@ import { VERBS } from '../verbs.ts';
 import type { World } from '../world/world.ts';
 import type { RunOptions } from './run-state.ts';
 
-/** Names the files from which a person has made the containers that `adopt` takes over: they would make them again. */
+/**
+ * Returns a note for each Compose file of the hand-made containers that `adopt` takes over: using it would recreate
+ * them.
+ */
 export function oldComposeFiles(
   { mode, desired }: Pick<RunOptions, 'mode' | 'desired'>,
   before: World | null,

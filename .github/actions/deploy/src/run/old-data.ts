@@ -1,7 +1,7 @@
 import { addressRange } from '../report/address-range.ts';
 import type { StepRecord } from './contract.ts';
 
-/** Says where the old data of moved nodes stays, and how to delete it: nothing of this program ever does. */
+/** Returns notes on where the old data of moved nodes remains, and how to delete it. This program never deletes it. */
 export function oldData(records: readonly StepRecord[]): string[] {
   const hosts = new Map<string, string[]>();
   for (const { step, outcome } of records) {

@@ -1,7 +1,7 @@
 import type { Problem } from '../error.ts';
 import type { RunOutcome, StepReport } from '../report/run-report.ts';
 
-/** The steps of a run that plans for itself, and does not compare the cluster with cluster.yaml. */
+/** The steps of a task with its own plan, such as a backup or a password change, which does not use the planner. */
 export class OwnSteps {
   #all: readonly StepReport[] = [];
 
@@ -19,8 +19,8 @@ export class OwnSteps {
   }
 
   /**
-   * Does the next planned step, and notes when and how it ends.
-   * @param work returns its result in a clause, which replaces the reason of the step; null keeps that
+   * Runs the next planned step, and records its times and outcome.
+   * @param work returns its result as a clause, which replaces the step's reason; null keeps the reason
    */
   async next(work: () => Promise<string | null>): Promise<void> {
     const at = this.#all.findIndex(({ outcome }) => outcome === 'planned');
@@ -37,7 +37,7 @@ export class OwnSteps {
     }
   }
 
-  /** @param idle if there was no step */
+  /** @param idle the outcome if no step was planned */
   outcome(problems: readonly Problem[], idle: RunOutcome): RunOutcome {
     if (problems.length > 0) return this.hasBegun ? 'failed' : 'refused';
     if (this.#all.length === 0) return idle;

@@ -10,7 +10,10 @@ import { requestedHosts } from './chosen-hosts.ts';
 import { notApproved } from './not-approved.ts';
 import type { RunOptions } from './run-state.ts';
 
-/** Plans from this world. @throws DeployError if another run has deployed there what this one must not replace */
+/**
+ * Makes the plan for this world.
+ * @throws DeployError if a machine has a deployment that this run must not replace
+ */
 export async function planFrom(options: RunOptions, world: World): Promise<Plan> {
   await checkMarkers(options, world);
   return makePlan(options.desired.cluster, world, options.request);
@@ -27,7 +30,7 @@ async function checkMarkers(options: RunOptions, world: World): Promise<void> {
   }
 }
 
-/** Adopting compares the conf files of containers that a person started; no other run needs that. */
+/** For `adopt`, adds how the conf files of hand-made containers differ. Other runs do not need that. */
 export const asAdopted = ({ mode, desired }: RunOptions, world: World): World =>
   VERBS[mode].intent === 'adopt' ? withConfDifferences(desired, world) : world;
 

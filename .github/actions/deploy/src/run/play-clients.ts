@@ -18,9 +18,9 @@ export interface Clients {
 }
 
 interface Played {
-  /** The same machines. The clients see each operation that goes through it. */
+  /** The run's fleet, wrapped so that the clients see each operation. */
   readonly fleet: Fleet;
-  /** Lets the clients prepare before these steps. Returns whether that took time: then everything must be read again. */
+  /** Lets the clients prepare for these steps. Returns true if that took time, so the world must be observed again. */
   readonly before: (steps: readonly Step[]) => Promise<boolean>;
 }
 
@@ -44,7 +44,7 @@ export function playClients(options: RunOptions, machines: Machines, clients: Cl
       void removeLeftRows(access);
       return false;
     }
-    // While a BE is down, StarRocks may refuse to create the tables.
+    // Create the tables before the first stop: StarRocks may refuse to while a BE is down.
     const rows = new RowWriter({
       ...access,
       http_port: cluster.fe_ports.http_port,

@@ -7,13 +7,13 @@ type Wave = Extract<Next, { kind: 'wave' }>;
 const MOST_TIMES = 5;
 
 /**
- * Whether the decision only switches the repair of tablets on or off. Under writes, tablets may fall behind again and again
- * while a run waits for them. So these steps are a part of that wait, and its limit ends them.
+ * Whether the decision only switches tablet repair on or off. Under writes, tablets may fall behind repeatedly while a
+ * run waits for them, so these steps count as part of that wait and fall under its timeout.
  */
 export const followsTablets = (decision: Next): boolean =>
   decision.kind === 'wave' && decision.steps.every(({ action }) => action === 'hold');
 
-/** Finds a run that goes round in circles. A step may come back after each node, so only repeats without progress count. */
+/** Detects a run that loops. A step may legitimately recur after each node, so only repeats without progress count. */
 export class Repeats {
   readonly #begun = new Set<string>();
   /** How often each wave has begun since the last one that was new. */
@@ -29,7 +29,7 @@ export class Repeats {
     return times > MOST_TIMES ? withoutEffect(wave.title) : null;
   }
 
-  /** The run has gone on to wait, so the switches are as it has set them. */
+  /** Call when the run starts waiting: the repair switches have taken effect, so their repeats no longer count. */
   waited(): void {
     for (const [key, { wave }] of this.#counts) if (followsTablets(wave)) this.#counts.delete(key);
   }

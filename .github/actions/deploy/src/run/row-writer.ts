@@ -24,13 +24,13 @@ import {
 
 interface WriterOptions extends ClientAccess, RowLayout {
   readonly http_port: number;
-  /** They count each write, and each one that fails. */
+  /** The probes count each write and each failure. */
   readonly probes: Pick<ClientProbes, 'isAway' | 'measure'>;
 }
 
 /**
- * Writes one row after the other while a run changes nodes, by INSERT and by Stream Load, and reads them back at the end.
- * A row that failed keeps its number for the next write, so at the end all numbers must be there.
+ * Writes numbered rows by INSERT and by Stream Load while a run changes nodes, and reads them back at the end. A failed
+ * write is retried with the same number, so no number may be missing at the end.
  */
 export class RowWriter {
   readonly #options: WriterOptions;
@@ -54,7 +54,7 @@ export class RowWriter {
     return this.#failure;
   }
 
-  /** Returns once the first row is there, or could not be written. */
+  /** Starts writing. Resolves once the first row is written or has failed. */
   begin(): Promise<void> {
     this.#timer = setInterval(() => {
       for (const kind of WRITE_KINDS) void this.#next(kind);
@@ -81,7 +81,7 @@ export class RowWriter {
 
   async #makeTables(sql: Sql): Promise<void> {
     const { user, replicas, backends } = this.#options;
-    // A run that was killed has left its own.
+    // A killed run may have left its tables behind.
     await sendRowStatement(sql, { kind: 'dropRows' }, user);
     await sendRowStatement(sql, { kind: 'createRows', replicas, backends }, user);
     this.#hasTables = true;
@@ -91,7 +91,7 @@ export class RowWriter {
     return this.#session.ask(sql => sendRowStatement(sql, { kind: 'writeRow', number }, this.#options.user));
   }
 
-  /** The way to the BE leads through the machine of the FE, which reaches every BE. */
+  /** The connection to the BE goes through the FE's machine, which can reach every BE. */
   async #load(number: number): Promise<void> {
     const { http_port: port, user, password } = this.#options;
     const { forward, ...fe } = await this.#loadsAt.open(async ({ address: host, forward }) => {

@@ -19,7 +19,7 @@ export interface RunOptions extends MachinesOptions {
   readonly mode: Verb;
   /** The compiled folder of this run. */
   readonly generated: string;
-  /** Folder of the clone, for questions to git. */
+  /** The folder of the git clone. */
   readonly clone: string;
   /** Returns the newest commit of main; null if it cannot be read. */
   readonly headOfMain: () => Promise<string | null>;
@@ -35,7 +35,7 @@ export interface RunOptions extends MachinesOptions {
   readonly begins?: (report: RunReport) => Promise<void>;
   /** `backup` and `restore`: only these databases, whatever cluster.yaml chooses. */
   readonly databases?: readonly string[];
-  /** `restore`: it reads these backups of another cluster, and not those of cluster.yaml. */
+  /** `restore`: the backups of another cluster, to read instead of those in cluster.yaml. */
   readonly source?: OtherBackups;
   readonly counters?: () => Readonly<Record<string, number>>;
 }
@@ -74,7 +74,7 @@ export const newState = (): RunState => ({
   ...{ findings: [], diagnoses: [], logs: [], notes: [], advice: [], ended: null },
 });
 
-/** Adds what a part of the run has found out: new problems, notes and records come after the earlier ones. */
+/** Merges new results into the state. Problems, notes and records are appended; other fields are replaced. */
 export function learn(state: RunState, { problems = [], notes = [], records = [], ...news }: Partial<RunState>): void {
   Object.assign(state, news);
   state.problems = [...state.problems, ...problems];

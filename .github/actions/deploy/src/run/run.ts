@@ -35,7 +35,7 @@ interface Run {
   readonly report: () => RunReport;
 }
 
-/** One run from observation to report. Problems are in the report; only defects of ours are thrown. */
+/** Runs from the first observation to the report. Problems go into the report; only bugs in this program are thrown. */
 export async function run(options: RunOptions): Promise<RunReport> {
   const machines = new Machines(options);
   const clients: Clients = {};
@@ -54,7 +54,7 @@ export async function run(options: RunOptions): Promise<RunReport> {
   }
 }
 
-/** The story of a run. It ends early if nothing is left to do, or if a problem is in the way. */
+/** The phases of a run, in order. Ends early if nothing is left to do, or if a problem blocks the run. */
 async function carryOut(run: Run): Promise<void> {
   const { options, machines, state } = run;
   const { mode, desired, request, onProgress } = options;
@@ -142,7 +142,7 @@ const isLocked = (world: World): boolean =>
 
 function verified({ desired, mode }: RunOptions, { before, world, records, waiting, problems, plan }: RunState) {
   if (before === null || world === null) return [];
-  // Only nodes that no step of this run was about must be as before.
+  // Nodes that no step of this run named must be unchanged.
   const named = records.flatMap(({ step: { host, service } }) =>
     host === null || service === null ? [] : [nodeKey(host, service)],
   );

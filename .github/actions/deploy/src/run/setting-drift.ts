@@ -5,7 +5,7 @@ import type { Machines } from './fleet.ts';
 import { isLed } from './leaving.ts';
 import type { RunOptions } from './run-state.ts';
 
-/** Adds the running values that cluster.yaml does not say. */
+/** Adds the settings whose running values differ from cluster.yaml. */
 export async function withSettingDrift({ desired }: RunOptions, machines: Machines, world: World): Promise<World> {
   if (!isLed(world)) return world;
   const texts = textsOf(desired, world);

@@ -115,7 +115,7 @@ export async function prepare(
   };
 }
 
-/** Does the same for a command that sends no SQL, so that nobody needs the password, and that shows no progress. */
+/** Prepares a run that sends no SQL, and so needs no password, and that shows no progress. */
 export const prepareWithoutSql = (input: RunInput, env: Env): Promise<RunOptions> =>
   prepare({ ...input, password: '' }, env, () => undefined, new AbortController().signal);
 
@@ -148,7 +148,9 @@ function withTimeouts({ cluster, ...rest }: Desired, wanted: string): Desired {
   return { ...rest, cluster: { ...cluster, timeouts: { ...cluster.timeouts, ...Object.fromEntries(limits) } } };
 }
 
-/** Ignores a password that cluster.yaml does not declare: to set it would lock out everybody who logs in with none. */
+/**
+ * Ignores a password that cluster.yaml does not declare: setting it would lock out everybody who logs in without one.
+ */
 function passwordOf(cluster: ClusterJson, given: string | null, env: Env): string | null {
   // '' comes from commands that send no SQL.
   if (cluster.password_env === null || given === '') return null;

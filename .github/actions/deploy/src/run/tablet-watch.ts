@@ -12,7 +12,7 @@ interface Options extends Pick<RunPolicy, 'onProgress'> {
   readonly tablets: (leader: string) => Promise<Known<readonly UnhealthyTablet[]>>;
   /** Returns why StarRocks does not copy tablets, in its own words; null if it does not say. */
   readonly cloneError: (leader: string) => Promise<string | null>;
-  /** How long a stop may wait while no further tablet becomes whole. */
+  /** How long a stop may wait without any further tablet becoming healthy. */
   readonly limitMs: number;
   readonly pollMs?: number;
   /** How long a description is repeated before the leader is asked for a new one. */
@@ -31,7 +31,10 @@ export class TabletWatch {
     this.#options = options;
   }
 
-  /** Returns `shop.orders lags by 12 versions (shrinking)`, or `shop.orders lacks replicas`; '' if the leader does not say. */
+  /**
+   * Returns `shop.orders lags by 12 versions (shrinking)` or `shop.orders waits for new replicas`; '' if the leader
+   * does not answer.
+   */
   async describe(v: View): Promise<string> {
     const { describeEveryMs = 5000 } = this.#options;
     if (this.#last === null || performance.now() - this.#last.at >= describeEveryMs) {
@@ -41,7 +44,7 @@ export class TabletWatch {
     return this.#last?.text ?? '';
   }
 
-  /** Adds to the problem of a wait for tablets how these stand, and what would help. */
+  /** Adds the state of the tablets, and advice, to the problem of a wait for them. */
   async explain(problem: Problem, v: View): Promise<Problem> {
     const { tablets = [], text = '' } = this.#last ?? {};
     const error = v.rows?.leader == null ? null : await this.#options.cloneError(v.rows.leader);
@@ -58,7 +61,8 @@ export class TabletWatch {
   }
 
   /**
-   * Holds back steps that would cost a tablet its majority, also one that was unhealthy before this run.
+   * Delays steps that would cost a tablet the majority of its replicas, even a tablet that was unhealthy before this
+   * run.
    * @returns true if it has waited, because the cluster may have changed; a problem if the steps may not begin
    */
   readonly before = async (steps: readonly Step[], v: View): Promise<boolean | Problem> => {

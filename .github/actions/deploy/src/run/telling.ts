@@ -2,8 +2,8 @@ import type { ProgressView } from '../report/progress.ts';
 import type { OnProgress } from './contract.ts';
 
 /**
- * Adds to each event the time at which its activity began. A run waits for only one thing at a time, so a wait ends when
- * the next one begins, or when the cluster is observed again.
+ * Returns a progress callback that adds to each event the time at which its activity began. A run waits for only one
+ * thing at a time, so a wait ends when the next one begins, or when the cluster is observed again.
  */
 export function telling(view: ProgressView): OnProgress {
   const since = new Map<string, { doing: string; at: number }>();
@@ -25,5 +25,5 @@ export function telling(view: ProgressView): OnProgress {
   };
 }
 
-/** Each wait is announced with this word. */
+/** The progress text of every wait begins with this. */
 export const WAITING = 'waiting ';

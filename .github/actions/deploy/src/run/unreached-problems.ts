@@ -25,7 +25,7 @@ const notTrusted = (strange: readonly Problem[]): Problem => ({
   detail: strange.map(({ message }) => message),
 });
 
-/** These problems only say that it is unknown whether a cluster exists, because machines were not reached. */
+/** If machines were not reached, these problems only mean that it is unknown whether a cluster exists. */
 const CONSEQUENCES: ReadonlySet<Problem['code']> = new Set(['E_FOUNDING_REFUSED', 'E_NO_LEADER']);
 
 /**

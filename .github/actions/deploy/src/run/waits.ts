@@ -3,7 +3,7 @@ import type { Next } from '../world/step.ts';
 import type { World } from '../world/world.ts';
 import { FIND_THE_CAUSE } from './explained.ts';
 
-/** How often a machine is looked at while something is waited for. */
+/** The interval at which machines are observed during a wait. */
 const MACHINE_POLL_MS = 2000;
 
 /** Measures how long a wait has made no progress. */

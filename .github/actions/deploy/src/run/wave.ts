@@ -15,9 +15,9 @@ interface Wave {
   /** Built from the world that was read right before the wave. */
   readonly v: View;
   readonly fleet: Fleet;
-  /** Grows with what the steps do. */
+  /** The steps add their effects to this. */
   readonly memory: GrowingMemory;
-  /** Grows with how the steps end. */
+  /** The steps add their outcomes to this. */
   readonly records: StepRecord[];
   readonly policy: RunPolicy;
 }

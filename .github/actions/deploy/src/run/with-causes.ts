@@ -1,7 +1,7 @@
 import { causeText, type Diagnosis } from '../diagnose/diagnosis.ts';
 import type { Deviation } from '../verify/deviation.ts';
 
-/** Puts the cause of a dead node, and what to do about it, in place of the advice to look for the cause. */
+/** Replaces the generic hint of a dead or silent node with its diagnosed cause and fix. */
 export const withCauses = (findings: readonly Deviation[], diagnoses: readonly Diagnosis[]): readonly Deviation[] =>
   findings.map(one => {
     const [host] = one.node?.split('/') ?? [];

@@ -44,7 +44,7 @@ function forms(secret: string): string[] {
 /** Masks every secret: as it is, escaped in JSON or SQL, URL-encoded, in base64, hashed, and line by line. */
 export const redact = (text: string, secrets: readonly string[]): string => redactor(secrets)(text);
 
-/** Does the same for many texts. */
+/** Returns a function that masks the secrets as `redactText` does, for use on many texts. */
 export function redactor(secrets: readonly string[]): (text: string) => string {
   const all = [...new Set(secrets.flatMap(forms))].filter(form => form !== '');
   if (all.length === 0) return text => text;

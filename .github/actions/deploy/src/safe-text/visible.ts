@@ -17,9 +17,9 @@ export function shortened(text: string, limit: number): string {
   return `${characters.slice(0, limit).join('')}… (${characters.length - limit} more characters)`;
 }
 
-/** Does the same with a line that a program has written: its tabs stay, and so does a carriage return at its end. */
+/** Escapes a line of a program's output as `visibleText` does, but keeps tabs and drops a final carriage return. */
 export const visibleLine = (line: string): string => line.replace(/\r$/, '').split('\t').map(visible).join('\t');
 
-/** Does the same with JSON, whose meaning stays. */
+/** Escapes the same characters in JSON, without changing its meaning. */
 export const visibleJson = (json: string): string =>
   json.replace(invisible, character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);

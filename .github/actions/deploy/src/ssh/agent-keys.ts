@@ -1,15 +1,15 @@
 import { connect } from 'node:net';
 import { sshString, sshStrings } from './ssh-string.ts';
 
-/** A forwarded agent may accept a question and never answer it, when the connection behind it has died. */
+/** A forwarded agent whose connection has died may accept a request and never answer it. */
 const ANSWER_MS = 3000;
 
 /** SSH_AGENTC_REQUEST_IDENTITIES and SSH_AGENT_IDENTITIES_ANSWER of draft-ietf-sshm-ssh-agent. */
 const [ASK, ANSWER] = [11, 12];
 
 /**
- * Asks an ssh-agent for the public halves of its keys, in the binary format of the SSH protocol. ssh2 would leave out
- * certificates and security keys without a word.
+ * Lists the public keys of an ssh-agent, in the binary format of the SSH protocol. ssh2's own function would silently
+ * leave out certificates and security keys.
  * @returns [] if no agent answers at that socket
  */
 export function agentKeys(socketPath: string): Promise<readonly Buffer[]> {
@@ -27,7 +27,7 @@ export function agentKeys(socketPath: string): Promise<readonly Buffer[]> {
   }).finally(() => socket.destroy());
 }
 
-/** After its type and the number of keys, the answer holds a key and a comment in turn. */
+/** The answer holds its type, the number of keys, and then a key and a comment for each of them. */
 function keysIn(answer: Buffer): readonly Buffer[] {
   const strings = answer[0] === ANSWER ? sshStrings(answer, 5) : null;
   return (strings ?? []).filter((_, index) => index % 2 === 0);

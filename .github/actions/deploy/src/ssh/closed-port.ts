@@ -1,6 +1,4 @@
-/**
- * Returns true if a stream failed because nothing listens on the port, and not because the way to the machine failed.
- */
+/** Returns true if a stream failed because nothing listens on the port, and not because the machine is unreachable. */
 export function closedPort(error: unknown): boolean {
   if (typeof error !== 'object' || error === null) return false;
   const { reason, code } = error as { readonly reason?: unknown; readonly code?: unknown };

@@ -39,26 +39,24 @@ export interface Connection {
   exec(command: string, limits: ExecLimits): Promise<ExecResult>;
   /** Starts a command and returns its streams. @throws DeployError E_CONNECTION_LOST, E_SSH_TIMEOUT, E_SSH_CHANNEL */
   open(command: string): Promise<RemoteProcess>;
-  /**
-   * Opens a channel to a port as the machine reaches it. @throws ssh2's own error, with `reason` 2 for a closed port
-   */
+  /** Opens a channel from the machine to a port. @throws ssh2's own error, with `reason` 2 for a closed port */
   forward(host: string, port: number): Promise<Duplex>;
   close(): void;
 }
 
-/** A command that writes for as long as it runs. */
+/** A running command whose output is streamed to the caller. */
 export interface Attached {
   /** Its standard input. */
   readonly input: Writable;
-  /** Its exit code, once everything that it wrote was passed on; null if a signal ended it. @throws E_CONNECTION_LOST */
+  /** Settles after all output was passed on; null if a signal ended the command. @throws E_CONNECTION_LOST */
   readonly over: Promise<number | null>;
 }
 
-/** A connection for a person, who may use it for hours. */
+/** A connection that can also stream the output of a command for hours, and that signals its own end. */
 export interface LongConnection extends Connection {
   /** Aborted when the connection is gone. */
   readonly gone: AbortSignal;
-  /** Starts a command and passes on what it writes. @throws DeployError as `open` does */
+  /** Starts a command and streams its output. @throws DeployError as `open` does */
   attach(command: string, to: { readonly stdout: Writable; readonly stderr: Writable }): Promise<Attached>;
 }
 
@@ -223,7 +221,7 @@ function connection(
           isLost();
         }
       }),
-    // `end` would wait for the other side: a dead machine would hold up the run for as long as TCP tries.
+    // `client.end` would wait for the other side: a dead machine would hold up the run for as long as TCP tries.
     close: () => void client.destroy(),
   };
 }

@@ -30,7 +30,7 @@ export function keyringOf(credentials: Credentials): Keyring {
   return new Keyring([only]);
 }
 
-/** The keys as a sentence names them, without anything secret. @throws DeployError E_KEY_FORMAT */
+/** Returns a phrase such as `the 2 keys in ssh-agent`, with no secret in it. @throws DeployError E_KEY_FORMAT */
 export function nameOfKeys(credentials: Credentials): string {
   const { keys } = keyringOf(credentials);
   if (!(credentials instanceof Keyring)) return `the key of this run${keys.map(mark).join('')}`;
@@ -42,7 +42,7 @@ export function nameOfKeys(credentials: Credentials): string {
 
 const mark = ({ publicKey }: OwnKey): string => (publicKey === null ? '' : ` (${fingerprint(publicKey)})`);
 
-/** Names keys that were found and cannot be used, if there are any; begins with a space. */
+/** Returns a sentence, with a leading space, about keys that were found but cannot be used; '' if there are none. */
 export const cannotUse = (unusable: readonly string[]): string =>
   unusable.length === 0 ? '' : ` \`ssh\` may log in with ${unusable.join(' and ')}, but this program cannot.`;
 

@@ -1,16 +1,16 @@
 import type { Duplex } from 'node:stream';
 
-/** Longer than any line that a server says before it hangs up. */
+/** Longer than any line that a server sends before it hangs up. */
 const MOST = 200;
 
-/** Advice for such words, and for a server that hangs up without any. */
+/** Advice for a server that hangs up before the login, with or without a reason. */
 export const REFUSES_FOR_A_WHILE =
   'sshd refuses an address for a while after wrong logins (PerSourcePenalties in sshd_config), and whenever too many logins begin at once (MaxStartups). Try again in a minute. If that does not help, check for a firewall in between.';
 
 /**
- * Listens for a line that a server says instead of SSH's greeting. OpenSSH refuses logins with `Exceeded MaxStartups` or
- * `Not allowed at this time`, which ssh2 does not pass on.
- * @returns the line so far, or '' if the server greeted, or said nothing
+ * Listens for a line that a server sends instead of SSH's greeting. OpenSSH refuses logins with `Exceeded MaxStartups`
+ * or `Not allowed at this time`, which ssh2 does not pass on.
+ * @returns a function that returns that line; '' if the server has greeted or sent nothing
  */
 export function earlyWords(stream: Duplex): () => string {
   let words = '';

@@ -4,14 +4,14 @@ import type { OwnKey } from './own-key.ts';
 /** Hardened SSH servers end a login after three or four wrong keys, others after six (MaxAuthTries). */
 const HARMLESS = 3;
 
-/** How long the other machines wait until the first one shows which key is right. */
+/** How long other logins wait for the first one to show which key is right. */
 const FIRST_MS = 3000;
 
 /** The keys of the person at the terminal, and which of them machines have accepted. */
 export class Keyring {
   /** In the order in which OpenSSH offers them. */
   readonly keys: readonly OwnKey[];
-  /** Keys that were found and cannot be used, as a sentence names them: `a certificate in ssh-agent`. */
+  /** Keys that were found but cannot be used, as phrases such as `a certificate in ssh-agent`. */
   readonly unusable: readonly string[];
   /** The key that was accepted last comes first. */
   #accepted: readonly OwnKey[] = [];
@@ -22,7 +22,7 @@ export class Keyring {
     this.unusable = unusable;
   }
 
-  /** The keys for one login: first those that have opened another machine. */
+  /** Returns the keys for one login, beginning with those that another machine has accepted. */
   order(): readonly OwnKey[] {
     return [...this.#accepted, ...this.keys.filter(key => !this.#accepted.includes(key))];
   }
@@ -32,8 +32,8 @@ export class Keyring {
   }
 
   /**
-   * Runs a login. With many keys, the first login goes alone, so that only one machine sees wrong keys: servers refuse
-   * an address for a while after some.
+   * Runs a login. With many keys, the first login runs alone, so that only one machine sees wrong keys: after a few of
+   * them, a server refuses the client's address for a while.
    */
   async inTurn<T>(login: () => Promise<T>): Promise<T> {
     if (this.keys.length <= HARMLESS || this.#accepted.length > 0) return login();

@@ -3,7 +3,7 @@ import { asAscii } from '#compiler/source/character-name.ts';
 import { DeployError } from '../error.ts';
 import { sshStrings } from './ssh-string.ts';
 
-/** A public key as SSH shows it. */
+/** The public key of a machine. */
 export interface HostKey {
   /** `ssh-ed25519`, `ssh-rsa` … */
   readonly type: string;
@@ -48,7 +48,8 @@ export function parseKnownHosts(text: string): KnownHosts {
         throw unreadable(index, 'it needs a host, a key type and a key');
       const blob = Buffer.from(base64, 'base64');
       if (blob.length < 16 || typeOf(blob) !== type) throw unreadable(index, `it holds no ${type} key`);
-      // A line that was appended to a file without a last line break, as GitHub's editor leaves them, spoils the last key.
+      // GitHub's editor leaves files without a last line break, so an appended line may have run into the key before
+      // it.
       if (sshStrings(blob) === null)
         throw unreadable(index, `its ${type} key is cut off, or a line break is missing before the next host`);
       return [{ patterns: hosts.split(','), revoked: marker === '@revoked', key: { type, blob } }];
@@ -62,7 +63,7 @@ const unreadable = (index: number, why: string): DeployError =>
     hint: 'Fix or delete that line; `npm run trust` writes new ones.',
   });
 
-/** Reads the type that a binary key names itself. */
+/** Reads the key type from the start of a binary key. */
 export const typeOf = (blob: Buffer): string => {
   const length = blob.length >= 4 ? blob.readUInt32BE(0) : 0;
   return blob.subarray(4, 4 + Math.min(length, 64)).toString('ascii');
@@ -91,9 +92,10 @@ export function keysOf(known: KnownHosts, host: string, port: number): KeysOfHos
 }
 
 /**
- * Finds out which hosts the hashed lines of a file name, before `keysOf` asks for thousands of them one by one: a hash can
- * only be tried, and most files have the order of cluster.yaml.
- * @param places all hosts for which `keysOf` will ask, in the order of cluster.yaml
+ * Matches the hashed lines of a file to their hosts in advance, before `knownKeysOf` is called for thousands of hosts.
+ * A hash can only be tested against one name after the other, which is fast here because most files have the order of
+ * cluster.yaml.
+ * @param places all hosts that will be looked up, in the order of cluster.yaml
  */
 export function recognise(
   known: KnownHosts,
@@ -116,7 +118,7 @@ export function recognise(
   index.found.clear();
 }
 
-/** Returns the position nearest to `from` that is right, or null. */
+/** Returns the position nearest to `from` that passes the test, or null. */
 function nearest(count: number, from: number, isRight: (position: number) => boolean): number | null {
   for (let distance = 0; distance < count; distance += 1)
     for (const position of distance === 0 ? [from] : [from + distance, from - distance])
@@ -124,17 +126,17 @@ function nearest(count: number, from: number, isRight: (position: number) => boo
   return null;
 }
 
-/** A file is asked for thousands of machines, so each line is looked at once, and not once for each of them. */
+/** Thousands of machines may be looked up in one file, so each line is parsed once and not once for each machine. */
 interface Index {
   /** The lines whose hosts are known by their plain names, by name. */
   readonly plain: Map<string, Numbered[]>;
-  /** The lines with patterns, which every name has to try. */
+  /** The lines with patterns, which are tested against every name. */
   readonly patterns: readonly Tried[];
-  /** The lines with a hashed name that nobody has recognised yet. */
+  /** The lines with a hashed name that has not been matched to a host yet. */
   readonly hashed: Tried[];
   /** Names that none of the lines in `hashed` has. */
   readonly recognised: Set<string>;
-  /** By the names that were asked for. */
+  /** Cache of earlier lookups, by name. */
   readonly found: Map<string, KeysOfHost>;
 }
 
@@ -205,7 +207,7 @@ function hashed(pattern: string): (name: string) => boolean {
   const key = Buffer.from(salt, 'base64');
   const wanted = Buffer.from(hash, 'base64').toString('binary');
   let found: string | null = null;
-  // A hash stands for one name: once that is known, no other needs to be hashed.
+  // A hash matches only one name: once that is found, no other name needs to be hashed.
   return name => {
     if (found === null && createHmac('sha1', key).update(name).digest('binary') === wanted) found = name;
     return found === name;

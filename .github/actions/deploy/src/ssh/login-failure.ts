@@ -6,10 +6,10 @@ import { hostName } from './known-hosts.ts';
 import type { Offer } from './offer.ts';
 import type { OwnKey } from './own-key.ts';
 
-/** A machine, and the way to log in to it. */
+/** A machine's address with its SSH settings. */
 export type Access = SshAccess & { readonly address: string };
 
-/** A login that may succeed after the remedy. */
+/** A failed login that may succeed after the remedy. */
 export class Unfinished extends DeployError {
   readonly remedy: Remedy;
   constructor(problem: Problem, remedy: Remedy) {
@@ -19,11 +19,11 @@ export class Unfinished extends DeployError {
 }
 
 type Remedy =
-  /** The server says that it takes no login now. */
+  /** The server says that it accepts no logins now. */
   | { readonly do: 'wait' }
   /** The machine knows this key, whose passphrase is missing. */
   | { readonly do: 'unlock'; readonly key: OwnKey }
-  /** The server has ended the login after these wrong keys, and there are others. */
+  /** The server ended the login after these wrong keys, and other keys are left. */
   | { readonly do: 'go on'; readonly refused: readonly OwnKey[] };
 
 export interface SshError extends Error {
@@ -83,7 +83,7 @@ export function explained(error: SshError, { address, host, port }: Access, word
   return lost(address, name, typeof code === 'string' ? code : message);
 }
 
-/** @param words that the server said instead of a greeting, or '' */
+/** @param words the line that the server sent instead of a greeting, or '' */
 export function early(address: string, name: string, why: string, words: string): DeployError {
   const problem: Problem = {
     code: 'E_CONNECTION_REFUSED_EARLY',

@@ -27,7 +27,7 @@ export interface LoginOptions {
   readonly credentials: Credentials;
   readonly knownHosts: KnownHosts;
   readonly counters: Counters;
-  /** Ends logins and commands. Operations of a session run to their end. */
+  /** Cancels logins and commands. An operation of a machine's session still runs to its end. */
   readonly signal: AbortSignal;
   /** Limit in seconds for TCP, handshake and authentication together. */
   readonly limitSeconds: number;
@@ -84,7 +84,7 @@ interface Tries {
   attempts: number;
   /** Logins that ended with wrong keys only. */
   rounds: number;
-  /** Since when the server takes no logins, by `performance.now()`; null if it has not said so. */
+  /** `performance.now()` at which the server first said that it accepts no logins; null if it has not. */
   waits: number | null;
 }
 
@@ -117,7 +117,7 @@ interface Login {
   readonly options: LoginOptions;
   readonly way: Way;
   readonly keyring: Keyring;
-  /** Keys that the machine does not take. */
+  /** Keys that the machine has refused. */
   readonly refused: Set<OwnKey>;
 }
 
@@ -125,7 +125,7 @@ interface Login {
 async function unlock(key: OwnKey, { access, options, keyring }: Login): Promise<void> {
   if (key.publicKey !== null) keyring.accept(key);
   await deadline(key.unlock(), {
-    // The question has its own limit.
+    // The prompt has a time limit of its own.
     ms: 2 ** 31 - 1,
     late: () => cancelled(access.address),
     stops: [[options.signal, () => cancelled(access.address)]],
@@ -133,8 +133,8 @@ async function unlock(key: OwnKey, { access, options, keyring }: Login): Promise
 }
 
 /**
- * Logs in. Each time that a packet is lost again, TCP waits twice as long as before. So a second login begins after
- * half of the limit, and the first one to succeed counts.
+ * Logs in. TCP doubles its wait each time that it loses the same packet, so a second login starts after half of the
+ * time limit, and the first one to succeed counts.
  */
 async function loggedIn(login: Login): Promise<Client> {
   const { options } = login;
@@ -198,7 +198,7 @@ async function handshake(client: Client, stream: Duplex, login: Login): Promise<
   const { host, port, user, address } = access;
   const name = hostName(host, port);
   const pin = pinFor(host, port, access.host_key, options.knownHosts);
-  // Offer only keys: a first try without one costs a round trip, and one of sshd's MaxAuthTries.
+  // Offer only keys: the usual first attempt without one costs a round trip, and one of sshd's MaxAuthTries.
   const offer = new Offer(
     user,
     keyring.order().filter(key => !refused.has(key)),
@@ -235,7 +235,7 @@ async function handshake(client: Client, stream: Duplex, login: Login): Promise<
       resolve();
     });
     client.on('error', (error: SshError) => {
-      // ssh2 goes on with the next key, and says at the end that none was left.
+      // After an agent's error, ssh2 tries the next key, and in the end reports only that no key was left.
       if (error.level === 'agent') unsigned = error.message;
       else
         reject(
@@ -247,10 +247,10 @@ async function handshake(client: Client, stream: Duplex, login: Login): Promise<
     // Listen for 'end' too: a channel of a bastion may end without ever closing.
     const hungUp = () => reject(refusal ?? early(address, name, 'it hung up', words()));
     client.once('end', hungUp).once('close', hungUp);
-    // Otherwise each question waits up to 40 ms until the machine has acknowledged the last packet.
+    // Otherwise each request waits up to 40 ms until the machine has acknowledged the last packet.
     client.once('connect', () => client.setNoDelay());
     client.connect(config);
-    // Only now: ssh2 has stopped the stream until it listens itself.
+    // Listen only after `client.connect`: ssh2 has paused the stream until it listens itself.
     words = earlyWords(stream);
   });
 }

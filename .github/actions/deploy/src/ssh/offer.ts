@@ -28,7 +28,7 @@ export class Offer {
     return this.#locked;
   }
 
-  /** ssh2's way to log in with the next key; false ends the login. */
+  /** Returns ssh2's authentication method for the next key; false ends the login. */
   next(): AnyAuthMethod | false {
     const key = this.#locked === null ? this.#left.shift() : undefined;
     if (key === undefined) return false;

@@ -7,7 +7,7 @@ import ssh2, {
 } from 'ssh2';
 import { needsPassphrase, publicHalf, readPrivateKey } from './private-key.ts';
 
-/** A key of the person at the terminal, and the way to log in with it. */
+/** An SSH key with which this program can log in. */
 export interface OwnKey {
   /** The file that holds it; null for a key in ssh-agent. */
   readonly file: string | null;
@@ -17,7 +17,7 @@ export interface OwnKey {
   readonly state: 'open' | 'locked' | 'closed';
   /** Texts that no output may show. */
   readonly secrets: readonly string[];
-  /** Offers the key to a machine. Calls `accepted` if the machine knows it, but it is not open. */
+  /** Offers the key to a machine. Calls `accepted` if the machine knows the key but its passphrase is still missing. */
   login(username: string, accepted: () => void): AnyAuthMethod;
   /** Gets the passphrase, once for all machines. */
   unlock(): Promise<void>;
@@ -27,7 +27,7 @@ type Sign = (data: Buffer, options: SigningRequestOptions, done: SignCallback) =
 
 /** ssh2 offers all keys of an agent. With agents of a single key each, this program knows which one a machine took. */
 function singleKeyAgent(publicKey: Buffer, sign: Sign): BaseAgent {
-  // At the top of this file, the class would load ssh2 for every command.
+  // Declared here, because at the top level the class would load ssh2 for every command.
   class SingleKeyAgent extends ssh2.BaseAgent {
     override getIdentities(done: (error: undefined, keys: Buffer[]) => void): void {
       done(undefined, [publicKey]);
@@ -49,7 +49,7 @@ function singleKeyAgent(publicKey: Buffer, sign: Sign): BaseAgent {
 /** Whether ssh2 can log in with a key of this kind: it cannot with certificates and security keys. */
 export const isUsable = (publicKey: Buffer): boolean => !(ssh2.utils.parseKey(publicKey) instanceof Error);
 
-/** A key in ssh-agent, which signs: its private half never comes here. */
+/** A key in ssh-agent. The agent signs, so this program never sees the private half. */
 export function agentKey(socket: string, publicKey: Buffer): OwnKey {
   const agent = ssh2.createAgent(socket);
   const sign: Sign = (data, options, done) => agent.sign(publicKey, data, options, done);

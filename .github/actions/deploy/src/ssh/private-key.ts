@@ -21,14 +21,14 @@ let last: Opened | null = null;
  * @throws DeployError E_KEY_FORMAT, never with a part of the key
  */
 export function readPrivateKey(given: string, passphrase: string | null): ParsedKey {
-  // Opening a key with a passphrase takes ssh2 a good part of a second: once a run, not once a machine.
+  // ssh2 needs most of a second to decrypt a key, so do it once for the run and not once for each machine.
   if (last?.given !== given || last.passphrase !== passphrase)
     // An empty secret means no passphrase. ssh-keygen reads only the first line of a passphrase.
     last = { given, passphrase, key: open(given, passphrase?.replace(/[\r\n]+$/, '') || null) };
   return last.key;
 }
 
-/** Whether the key can be opened only with another passphrase than this one. */
+/** Returns true if the key is encrypted, and this passphrase is missing or wrong. */
 export function needsPassphrase(given: string, passphrase: string | null): boolean {
   try {
     readPrivateKey(given, passphrase);

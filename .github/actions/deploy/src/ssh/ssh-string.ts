@@ -8,7 +8,7 @@ export function sshString(bytes: Buffer, at = 0): Buffer | null {
   return end > bytes.length ? null : bytes.subarray(at + 4, end);
 }
 
-/** Reads all strings from there to the end; null if the last one is cut off. */
+/** Reads all strings from the offset to the end; null if the last one is cut off. */
 export function sshStrings(bytes: Buffer, from = 0): Buffer[] | null {
   const found: Buffer[] = [];
   for (let at = from; at < bytes.length; ) {

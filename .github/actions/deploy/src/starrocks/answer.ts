@@ -5,13 +5,13 @@ import { SqlFailure } from './sql-failure.ts';
 /** A value as text; null for NULL. */
 export type Value = string | null;
 
-/** The result of a person's statement. */
+/** The result of a statement that the user has typed. */
 export interface Answer {
   /** null for a statement without rows, such as DROP TABLE. */
   readonly columns: readonly string[] | null;
   /** Rows that the statement has changed. */
   readonly affected: number;
-  /** Arrive as fast as they are read. @throws StatementError, SqlFailure */
+  /** Streamed: rows arrive only as fast as the caller reads them. @throws StatementError, SqlFailure */
   readonly rows: AsyncIterable<readonly Value[]>;
 }
 
@@ -35,7 +35,7 @@ const explained = (error: ServerError): Error =>
     : new StatementError(error.errno ?? 1064, error.sqlState ?? 'HY000', error.sqlMessage);
 
 /**
- * Sends a person's statement, however long it takes.
+ * Sends a statement that the user has typed, without a time limit.
  * @param watch calls back when a row ends before its last column
  * @throws StatementError, SqlFailure if the connection ends
  */
@@ -53,7 +53,7 @@ export function answerTo(
     // An error may still come when nobody reads the rows any more.
     query.on('error', () => undefined);
     const rows = query.stream({ highWaterMark: 1000 });
-    // mysql2 tells a query that streams its rows nothing of the end of its connection.
+    // mysql2 does not notify a streaming query when its connection ends.
     const lost = () => rows.destroy(new Error('it was closed'));
     stream.once('close', lost);
     query.once('end', () => stream.off('close', lost));

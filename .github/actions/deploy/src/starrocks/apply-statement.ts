@@ -14,7 +14,7 @@ import { conflict, type NodeStatement, statementText, switchTexts } from './stat
 import { readSwitches } from './switches.ts';
 import type { Fault } from './texts.ts';
 
-/** The others change only the memory of single nodes, or nothing. */
+/** Statements that are checked by SHOW. The others change only the memory of single nodes, or nothing. */
 type Lasting = Exclude<Statement, { readonly kind: 'setSettings' | 'awaitLoads' } | BlacklistStatement>;
 
 /** A leader hands over within 3 s (measured by StarRocks' developers). */
@@ -43,7 +43,7 @@ export async function applyStatement(
       return false;
     });
     if (wasDone) return sent ? 'done' : 'already';
-    // Only a new login shows whether a user has the password.
+    // Log in again, because only a new login shows whether a user has the password.
     if (await withLogin(access, session => isDone(session, access, statement, true))) return 'done';
     if (isLate()) throw statement.kind === 'moveBackend' ? notMoved(statement) : withoutEffect(statement);
     return AGAIN;

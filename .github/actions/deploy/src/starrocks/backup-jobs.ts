@@ -11,9 +11,9 @@ const TASKS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Counts the backups and restores that run now. The leader's metrics do not tell: a job that failed counts there until that
- * FE restarts, and a job that began under another leader may not count at all.
- * @param sql a session with the leader, because SHOW RESTORE tells what the FE that is asked works on
+ * Counts the backups and restores that run now. The leader's metrics are wrong for that: a failed job counts there
+ * until that FE restarts, and a job that began under another leader may not count at all.
+ * @param sql a connection to the leader, because each FE answers SHOW RESTORE only with its own work
  */
 export async function runningBackups(sql: Sql): Promise<ReadonlyMap<string, number>> {
   const backups = await lastJobs(sql, 'SHOW BACKUP');
@@ -36,7 +36,7 @@ export async function runningBackups(sql: Sql): Promise<ReadonlyMap<string, numb
 /** @param job a row of SHOW BACKUP or SHOW RESTORE */
 export const isRunning = (job: SqlRow): boolean => job['State'] !== 'FINISHED' && job['State'] !== 'CANCELLED';
 
-/** Returns the last job of each database; none if StarRocks refuses to tell. */
+/** Returns the last job of each database; none if the statement fails. */
 async function lastJobs(sql: Sql, statement: string): Promise<readonly SqlRow[]> {
   try {
     return await sql.query(statement);

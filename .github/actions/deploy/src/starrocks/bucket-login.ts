@@ -10,14 +10,16 @@ const allOf = ({ properties, secrets }: VolumeSettings): Readonly<Record<string,
 export const roleOf = (settings: VolumeSettings): string | undefined =>
   allOf(settings)['aws.s3.iam_role_arn'] || undefined;
 
-/** Whether StarRocks logs in without the keys of cluster.yaml. They are then for this program alone. */
+/**
+ * Returns true if StarRocks uses the machines' own credentials. Only this program then uses the keys of cluster.yaml.
+ */
 export const machinesLogIn = ({ properties }: VolumeSettings): boolean =>
   Object.keys(LOGINS).some(name => properties[name] === 'true');
 
 /** The keys of a role last an hour. */
 const RENEWED_AFTER_MS = 30 * 60_000;
 
-/** Logs in to a bucket as StarRocks does with the same keys: directly, or by taking a role with them. */
+/** Logs in to a bucket as StarRocks does with the same keys: directly, or by assuming a role with them. */
 export class BucketLogin {
   readonly #settings: VolumeSettings;
   #taken: { readonly keys: Keys; readonly at: number } | null = null;
@@ -72,5 +74,5 @@ async function assumeRole(
   });
 }
 
-/** No further try changes it. */
+/** STS refuses the role, and a retry would not help. */
 export class RoleRefused extends DeployError {}

@@ -11,18 +11,20 @@ import { SqlFailure } from './sql-failure.ts';
 import { conflict, statementText } from './statements.ts';
 import { readVolume, writeVolume } from './storage-volume.ts';
 
-/** Statements whose effect the cluster keeps in its metadata. `setLive` carries out the other one. */
+/**
+ * Statements whose effect the cluster keeps in its metadata. Live settings are the exception: see `applyLiveSettings`.
+ */
 type Stored = Exclude<DeclaringStatement, { readonly kind: 'setSettings' }>;
 
-/** What a look at the cluster reads besides the rows of the nodes. */
+/** Declared state that an observation reads besides the rows of the nodes. */
 export interface ToRead extends Pick<SqlAccess, 'volume'> {
   /** Names of global variables. */
   readonly variables?: readonly string[];
 }
 
-/** How StarRocks shows and takes one entry of world/by-sql/table.ts. */
+/** Reads and applies one entry of world/by-sql/table.ts. */
 interface SqlSide<S> {
-  /** Returns its part of the rows; absent if the login or the rows of the nodes show it. */
+  /** Reads this entry's state. Absent if the login or the rows of the nodes already show that state. */
   read?(session: Login, wanted: ToRead): Promise<Partial<ClusterRows>>;
   /** Whether StarRocks shows the effect of the statement. @throws DeployError E_SQL_CONFLICT if it contradicts it */
   isDone(session: Login, access: SqlAccess, statement: S): boolean | Promise<boolean>;
@@ -75,7 +77,7 @@ export const isStored = (statement: { readonly kind: string }): statement is Sto
 
 export const sqlSideOf = ({ kind }: Stored): SqlSide<Stored> => SIDES[kind];
 
-/** Reads the parts of the rows of all entries. A part that StarRocks does not tell is missing. */
+/** Reads the state of all entries. An entry whose statement fails is left out. */
 export async function readDeclared(session: Login, wanted: ToRead): Promise<Partial<ClusterRows>> {
   const found = {};
   for (const side of Object.values(SIDES)) {

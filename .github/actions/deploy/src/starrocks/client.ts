@@ -17,18 +17,18 @@ export interface Credentials {
   readonly transport?: 'plain' | 'tls';
 }
 
-/** A logged-in session with one FE. */
+/** A logged-in connection to one FE. */
 export interface Sql {
   /**
    * Returns the rows as text, with the columns in their order; no rows for a statement that has none.
-   * @throws SqlFailure; a session that timed out or was cut stays closed
+   * @throws SqlFailure; a connection that timed out or was cut stays closed
    */
   query(sql: string): Promise<SqlRow[]>;
   /** A statement that is still waiting for its answer fails. */
   close(): void;
 }
 
-/** A session with one FE for a person, who may type any statement. */
+/** A connection that also takes any statement that a user types, and streams its rows. */
 export interface PersonalSql extends Sql {
   /** For KILL QUERY on the same FE. */
   readonly id: number;
@@ -37,7 +37,7 @@ export interface PersonalSql extends Sql {
   answer(sql: string): Promise<Answer>;
 }
 
-/** Who asks, and what no error may repeat. */
+/** The user that an error names, and the secrets that it must not contain. */
 interface Asker {
   readonly user: string;
   readonly secrets: readonly string[];
@@ -75,7 +75,7 @@ function ask(connection: Connection, sql: string, asker: Asker): Promise<SqlRow[
   });
 }
 
-/** mysql2 says this if a row ends before its last column, and nothing stands behind it. */
+/** mysql2's error message if a row ends before its last column and no packet follows. */
 const READS_ON = 'Should not reach here';
 
 interface Packet {
@@ -122,7 +122,7 @@ export async function openSql(
     connection.destroy();
     // mysql2 only half-closes the stream, so an FE that hangs would keep the channel for ever.
     stream.destroy();
-    // mysql2 forgets what it was asked, and the time limit would keep the process alive.
+    // mysql2 never settles the pending query, whose timer would keep the process alive.
     closed.abort();
   };
   // A channel may end without closing, and mysql2 would wait for its answer for ever.

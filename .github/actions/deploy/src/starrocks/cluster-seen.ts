@@ -1,6 +1,6 @@
 import type { BackendRow, FrontendRow, Known } from '../world/world.ts';
 
-/** Everything that one look at a cluster found, as plain data. */
+/** Everything that one survey of a cluster found, as plain data. */
 export interface ClusterSeen {
   /** `address:query_port` of the FE that answered. */
   readonly asked: string;
@@ -31,9 +31,9 @@ export interface ClusterSeen {
 
 export interface TabletHealth {
   readonly total: number;
-  /** A replica is missing, lags behind, or is to move. StarRocks does not say which, nor where. */
+  /** Tablets with a replica that is missing, lags behind, or has to move. StarRocks does not say which, nor where. */
   readonly unhealthy: number;
-  /** Those of them in `_statistics_`, whose tables a new cluster makes with one replica and then copies (seen). */
+  /** Unhealthy tablets in `_statistics_`. A new cluster creates these with one replica and then copies them (seen). */
   readonly own_unhealthy?: number;
 }
 
@@ -51,16 +51,16 @@ export interface ThinTables {
   /** `database.table` */
   readonly one_replica: readonly string[];
   readonly two_replicas: readonly string[];
-  /** The lists end at a limit, and there are more. */
+  /** True if the lists were cut at a limit, and there are more such tables. */
   readonly cut: boolean;
 }
 
 /** One folder of a BE's storage_root_path, as the BE sees it. */
 export interface StorageDisk {
   readonly path: string;
-  /** `ONLINE`, or what is wrong with it. */
+  /** `ONLINE`, or the name of the disk's fault. */
   readonly state: string;
-  /** null until the BE has told this leader. */
+  /** null until the BE has reported to this leader. */
   readonly medium: string | null;
   readonly used_percent: number;
   /** As StarRocks prints it: `56.439 GB`. */

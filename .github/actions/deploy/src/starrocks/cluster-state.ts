@@ -21,7 +21,7 @@ import { type TabletCounts, tabletCounts } from './tablet-health.ts';
 import { withReports } from './tablet-reports.ts';
 import { membersInUtc, SESSION_IN_UTC } from './utc.ts';
 
-/** A machine, and the way to its ports through its own SSH connection. */
+/** A machine, with a function that opens streams through its SSH connection. */
 export interface Ask {
   readonly address: string;
   /** Its clock minus the runner's, in milliseconds. */
@@ -31,7 +31,7 @@ export interface Ask {
 }
 
 export interface AskOptions extends Account, ToRead {
-  /** Time limit for everything that is asked of one node, in milliseconds. */
+  /** Time limit for all requests to one node together, in milliseconds. */
   readonly timeoutMs: number;
 }
 
@@ -73,10 +73,10 @@ export async function observeCluster(
 }
 
 /**
- * Asks the other followers for their leader. One that is cut off from them still shows itself as the leader and every
- * node alive, until a write fails after 10 s or more (bdbje_replica_ack_timeout_second). A restart in that time could
- * take the majority from the new leader.
- * @returns the rows, in which no FE is alive that answers and has another leader or none
+ * Asks the other followers for their leader. A leader that is cut off from them still shows itself as the leader and
+ * every node as alive, until a write fails after 10 s or more (bdbje_replica_ack_timeout_second). A restart in that
+ * time could take the majority from the new leader.
+ * @returns the rows, with each FE marked as not alive that answers but names another leader or none
  * @throws SqlFailure if no majority is left without these FEs
  */
 async function followed(
@@ -101,7 +101,10 @@ async function followed(
   };
 }
 
-/** Whether the FE takes a login, and then does not show this leader in time. One that does not answer at all may be starting. */
+/**
+ * Returns true if the FE accepts a login, but does not show this leader in time. An FE that accepts no login does not
+ * count, because it may be starting.
+ */
 async function isStray(fe: Ask, leader: string | null, port: number, options: AskOptions): Promise<boolean> {
   let answers = false;
   const look = async (connect: Connect) => {
@@ -115,7 +118,7 @@ async function isStray(fe: Ask, leader: string | null, port: number, options: As
 
 const leaderOf = (frontends: ClusterRows['frontends']): string | null => leaderRow(frontends)?.host ?? null;
 
-/** A BE or a tool that watches the cluster answers a GET of this path with 200 if it is well, and a BE also with `OK`. */
+/** A healthy BE or monitoring tool answers a GET of this path with 200, and a BE also with `OK`. */
 const HEALTH = {
   be: '/api/health',
   prometheus: '/-/ready',
@@ -149,7 +152,7 @@ export async function probe(
   }
 }
 
-/** For work with one FE that may take longer than one time limit: the limit holds for each statement instead. */
+/** Returns the access to one FE for long work: the time limit holds for each statement, and not for all together. */
 export function sqlAccessTo({ address, forward }: Ask, options: FeOptions): SqlAccess {
   const { query_port, user, password, timeoutMs, volume } = options;
   const connect = () =>
@@ -160,18 +163,18 @@ export function sqlAccessTo({ address, forward }: Ask, options: FeOptions): SqlA
   return { connect, user, password, timeoutMs, volume };
 }
 
-/** Asks one FE in a session of its own. @throws also if the FE does not answer everything within the limit */
+/** Runs `work` over a new connection to one FE. @throws also if the FE does not answer everything within the limit */
 export const inFeSession = <T>(
   ask: Ask,
   { query_port, ...options }: FeOptions,
   work: (sql: Sql) => Promise<T>,
 ): Promise<T> => bounded(ask, query_port, options, async connect => work((await login({ connect, ...options })).sql));
 
-/** The same, but returns null instead of an error. */
+/** Like `withFeConnection`, but returns null instead of an error. */
 export const askFe = <T>(ask: Ask, options: FeOptions, work: (sql: Sql) => Promise<T>): Promise<T | null> =>
   inFeSession(ask, options, work).catch(() => null);
 
-/** The same, but returns the reason instead of an error. */
+/** Like `withFeConnection`, but returns the reason instead of an error. */
 export const observeFe = <T>(ask: Ask, options: FeOptions, work: (sql: Sql) => Promise<T>): Promise<Known<T>> =>
   inFeSession(ask, options, work).then(known, error => unknown(errorClause(error)));
 
@@ -180,7 +183,7 @@ class NoWay extends Error {}
 
 type Connect = () => Promise<Duplex>;
 
-/** Runs `look` within the limit and closes all its streams, even one that opens after the limit. */
+/** Runs `look` within the time limit, and then closes all streams that it opened, even one that opens later. */
 export async function bounded<T>(
   { address, forward }: Ask,
   port: number,

@@ -5,10 +5,10 @@ import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { DATABASES, type DataTable, dataTables, tablesStatement } from './replicas.ts';
 import { SqlFailure } from './sql-failure.ts';
 
-/** Some statements are about a single table, and each takes a round trip. */
+/** A statement about a single table takes a round trip, so several run at the same time. */
 const SESSIONS = 8;
 
-/** Opens a session in which the leader answers, because the rows of a follower may be old. */
+/** Opens a connection whose statements the leader answers, because the rows of a follower may be old. */
 async function withLeader(access: SqlAccess): Promise<Sql> {
   const { sql } = await login(access);
   await sql.query(FORWARD_TO_LEADER);
@@ -25,8 +25,8 @@ export async function allTables(sql: Sql): Promise<DataTable[]> {
 }
 
 /**
- * Asks about every table, over several sessions.
- * @param open a new session with the leader, because a follower may know less; the caller closes it
+ * Runs `ask` for every table, over several connections.
+ * @param open opens a connection that the leader answers, because a follower may lag; the caller closes it
  * @returns the answers in no order, without those of tables that are gone
  */
 export async function ofEachTable<T>(
@@ -38,7 +38,7 @@ export async function ofEachTable<T>(
   const answers: T[] = [];
   const work = async (): Promise<void> => {
     const sql = await open();
-    // All sessions take from the same iterator.
+    // All connections take from the same iterator.
     for (const table of left) {
       try {
         answers.push(await ask(sql, table));
@@ -53,8 +53,8 @@ export async function ofEachTable<T>(
 }
 
 /**
- * Asks the leader about the wanted tables.
- * @returns null if it does not answer everything within the limit
+ * Runs `work` for each wanted table.
+ * @returns null if the leader does not answer everything within the limit
  */
 export const askTables = <T>(
   ask: Ask,

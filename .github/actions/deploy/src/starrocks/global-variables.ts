@@ -16,11 +16,14 @@ export const GLOBAL_VALUES = 'SHOW GLOBAL VARIABLES';
 /** Only this shows the defaults. Its values are those of the session, which sets some for itself. */
 export const SESSION_VALUES = 'SHOW VERBOSE VARIABLES';
 
-/** Whether a global value is the default in a row of `SESSION_VALUES`. That of sql_mode is a number, and its value a list of words. */
+/**
+ * Returns true if a global value is the default, by its row of SHOW VERBOSE VARIABLES. Comparing texts is not enough:
+ * the default of sql_mode is shown as a number, and its value as a list of words.
+ */
 export const isDefaultIn = ({ Value, Default_value, Is_changed }: SqlRow, value: string): boolean =>
   value === Default_value || (value === Value && Is_changed === '0');
 
-/** Reads the answers to both statements. @returns variables by their names in lower case */
+/** Parses the answers to SHOW GLOBAL and SHOW VERBOSE VARIABLES. @returns variables by their names in lower case */
 export function globalsIn(global: readonly SqlRow[], session: readonly SqlRow[]): ReadonlyMap<string, GlobalVariable> {
   const defaults = new Map(session.map(row => [row['Variable_name'], row]));
   return new Map(
@@ -62,7 +65,7 @@ export async function setGlobals(sql: Sql, { values }: SetVariables): Promise<vo
       Object.entries(values).find(([one, wanted]) => !variableIs(one, after.get(one), wanted)) ?? [];
     if (name !== undefined) throw shownOtherwise(name, value ?? 'DEFAULT', after.get(name)?.value ?? '');
   } catch (error) {
-    // A failure of the connection is no verdict: the statement is sent again.
+    // A failed connection says nothing about the values, and the caller tries again.
     if (error instanceof SqlFailure) throw error;
     for (const name of changed) await sql.query(setGlobalStatement(name, before.get(name)?.value ?? null));
     throw error;

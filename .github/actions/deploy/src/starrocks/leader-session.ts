@@ -10,7 +10,7 @@ import { AGAIN, connectToAny, patiently } from './patience.ts';
 import { errorClause, isTransientFailure, SqlFailure } from './sql-failure.ts';
 import { SqlSession } from './sql-session.ts';
 
-/** How a person reaches the FEs. */
+/** The FEs of a cluster, and how a command in a terminal reaches their machines. */
 export interface FeWays {
   readonly addresses: readonly string[];
   readonly query_port: number;
@@ -24,7 +24,7 @@ export interface SessionOptions extends Account {
   readonly timeoutMs: number;
   /** How long to wait for an election, in milliseconds. */
   readonly patienceMs: number;
-  /** Whether an FE without a leader is better than none: it still shows what it remembers. */
+  /** If no FE leads in time, connect to any FE instead of failing: it still shows what it remembers. */
   readonly takesAny: boolean;
   readonly say: (text: string) => void;
 }
@@ -34,16 +34,16 @@ interface Open {
   readonly ask: Ask;
 }
 
-/** How much longer to wait for other machines when one is reached: together they know who leads. */
+/** How long to wait for the other machines after the first is reached, because their FEs confirm the leader. */
 const OTHERS_MS = 1000;
 const PAUSE_MS = 1000;
 /** How long StarRocks may take to end a statement. */
 const CANCEL_MS = 5000;
 
-/** Statements that only change the session: a new one gets them again. */
+/** Matches statements that change only the session. Each new connection gets them again. */
 const OF_SESSION = /^\s*(use\b|set\s+(?!global\b|persist\b|password\b|property\b|default\b|@@global))/i;
 
-/** A person's session on the leader, which follows it after an election. */
+/** The session of the `sql` command. It connects to the leader, and finds the new one if its connection ends. */
 export class LeaderSession {
   readonly #options: SessionOptions;
   readonly #session = new SqlSession({
@@ -81,7 +81,7 @@ export class LeaderSession {
     return answer;
   }
 
-  /** Ends the running statement, and with it the session if StarRocks does not do it. */
+  /** Kills the running statement. Closes the connection if StarRocks does not end the statement in time. */
   async cancel(isOver: Promise<unknown>): Promise<void> {
     const sql = this.#session.connection;
     if (sql === null || this.#fe === null) return;
@@ -128,7 +128,11 @@ export class LeaderSession {
     });
   }
 
-  /** @returns why it does not answer, if the others have not noticed yet. @throws DeployError about the password */
+  /**
+   * Logs in to the leader.
+   * @returns the reason if it does not answer, which the other FEs may not have noticed yet
+   * @throws SqlFailure if it refuses the login
+   */
   async #leader(address: string, asks: readonly Ask[]): Promise<Open | string> {
     // The leader may be known only by a name, which the other machines can resolve.
     const [asked] = asks;
@@ -184,7 +188,7 @@ export class LeaderSession {
   }
 }
 
-/** Returns the FEs whose machines can be reached soon. @throws DeployError if there is none */
+/** Returns the FEs whose machines answer soon after the first one. @throws DeployError if none is reached */
 export async function reachedFes({ addresses, to }: FeWays): Promise<readonly Ask[]> {
   const asks: Ask[] = [];
   const failures: DeployError[] = [];

@@ -53,13 +53,13 @@ import { observeWideTables } from './wide-tables.ts';
 
 /** How a run reaches the nodes of the cluster. */
 interface Ways {
-  /** Returns the way through this machine; undefined if the machine was not reached. */
+  /** Returns the route through this machine; undefined if the machine was not reached. */
   ask(address: string): Ask | undefined;
   /** Returns the addresses of those names that this machine can resolve; undefined if it was not reached. */
   lookUp(names: readonly string[], on: string): Promise<ReadonlyMap<string, string> | undefined>;
 }
 
-/** A way for new clients. */
+/** An address at which new clients connect. */
 export type Gate = Pick<SqlAccess, 'connect'>;
 
 /** Number of nodes that are asked at the same time. */
@@ -74,7 +74,7 @@ export class LiveCluster {
   readonly #options: FeOptions & { readonly http_port: number };
   /** Every FE that has led during this run. */
   readonly #led = new Set<string>();
-  /** null until an FE has answered that question. */
+  /** Cache of the tables with more replicas than BEs that stay; null until an FE has listed them. */
   #wide: readonly WideTable[] | null = null;
   /** Addresses of names in the cluster's rows; null for a name that could not be resolved. */
   readonly #names = new Map<string, string | null>();
@@ -92,7 +92,9 @@ export class LiveCluster {
     return this.#desired.hosts.flatMap(({ address, fe }) => (fe === null ? [] : (this.#ways.ask(address) ?? [])));
   }
 
-  /** Where clients connect: at the address that moves once a machine has it, or else at each proxy that was reached. */
+  /**
+   * Returns where clients connect: the virtual address once a machine holds it, or else each proxy that was reached.
+   */
   proxies(machines: World['hosts']): Gate[] {
     const proxies = placesOf(this.#desired.hosts).tools.flatMap(({ host, service: { kind, port } }) => {
       const ask = kind === 'haproxy' ? this.#ways.ask(host.address) : undefined;
@@ -101,7 +103,7 @@ export class LiveCluster {
     const moving = movingAddress(this.#desired.hosts);
     if (moving === null || ![...machinesOf(machines).values()].some(one => isOurs(moving.address, one)))
       return proxies.map(({ ask, port }) => ({ connect: () => ask.forward(ask.address, port) }));
-    // A client with one address has one try. Only the machine through which it goes may be another one, after a reboot.
+    // A client with one address has one try. Other machines are tried only because a reboot may have cut our route.
     const connect = () =>
       connectToAny(proxies, ({ ask }) => ask.forward(moving.address, moving.port), { isFinal: closedPort });
     return proxies.length === 0 ? [] : [{ connect }];
@@ -136,8 +138,8 @@ export class LiveCluster {
   }
 
   /**
-   * Adds what only a question about every table tells. That is expensive, so it is asked only while a BE misses some of its
-   * data, and once if a BE leaves.
+   * Adds the facts that need a statement for every table. These are expensive, so they are read only while a BE lacks
+   * some of its data, and once if a BE leaves.
    */
   async withTables(cluster: World['cluster'], machines: World['hosts']): Promise<World['cluster']> {
     if (!cluster.known) return cluster;
@@ -189,8 +191,8 @@ export class LiveCluster {
   }
 
   /**
-   * Finds out for each keepalived on these machines whether it could take the address of clients, and whether its machine
-   * reaches the cluster there. A network that lets no address move fails the second.
+   * Checks for each keepalived on these machines whether it can take the virtual address, and whether its machine
+   * reaches the cluster there. The second check fails in a network that lets no address move.
    * @param machines as they are now
    */
   async keepalivedAnswers(hosts: readonly CompiledHost[], machines: World['hosts']): Promise<World['answers']> {
@@ -205,8 +207,8 @@ export class LiveCluster {
   }
 
   /**
-   * Returns false if the machine has no such container: another program may listen there, accept a question and never
-   * answer. Nodes of another cluster would answer about that one, and get this cluster's password.
+   * Returns false if the machine has no such container: another program may listen there, accept a request and never
+   * answer. Also false for the nodes of another cluster, which would describe that cluster and get our password.
    */
   #mayAnswer(machines: World['hosts'], address: string, service: ServiceName): boolean {
     const machine = machines[address];
@@ -290,8 +292,8 @@ export class LiveCluster {
   }
 
   /**
-   * Returns the FE through which a query can go that BEs run. If a BE is silent, the query hangs, and the FE that closes its
-   * session accepts no others for 40 s (seen).
+   * Returns an FE for a query that the BEs run; unknown while a BE is silent. The query would hang then, and an FE that
+   * loses such a client accepts no other for 40 s (seen).
    */
   #wayToBackends(world: World): Known<Ask> {
     const silent = holders(lookAt(this.#desired, world)).find(

@@ -22,11 +22,11 @@ export const accountOf = ({ user = ROOT }: Pick<ClusterJson, 'user'>, password: 
 
 /** How a run reaches one FE. */
 export interface SqlAccess extends Account {
-  /** Opens a new stream to the FE's query_port; the login that uses the stream closes it. */
+  /** Opens a new stream to the FE's query_port. Closing the SQL connection closes it. */
   readonly connect: () => Promise<Duplex>;
   /** Time limit of the login and of each statement, in milliseconds. */
   readonly timeoutMs: number;
-  /** Only for the storage volume. */
+  /** Needed only to read or write the storage volume. */
   readonly volume?: VolumeSettings | undefined;
 }
 

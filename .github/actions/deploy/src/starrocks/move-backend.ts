@@ -12,8 +12,8 @@ import type { Fault } from './texts.ts';
 type Move = Extract<Statement, { readonly kind: 'moveBackend' }>;
 
 /**
- * Returns the addresses that a BE gets one after the other. StarRocks changes no IPv4 address into another (`Can't change
- * ip to ip`), so the new one first passes in a form that it takes for a name.
+ * Returns the addresses that a BE gets one after the other. StarRocks refuses to change one IPv4 address into another
+ * (`Can't change ip to ip`), so the BE first gets the new address in IPv6 form, which StarRocks takes for a host name.
  * @throws DeployError E_SQL_VALUE for an invalid address
  */
 export function addressesOf({ host, to }: Move): readonly string[] {
@@ -22,7 +22,7 @@ export function addressesOf({ host, to }: Move): readonly string[] {
 }
 
 /**
- * Gives a BE the new address of its machine. StarRocks is told no port, and changes one BE of that address at a time.
+ * Gives a BE the new address of its machine. The statement has no port: each call changes one BE of that address.
  * @throws DeployError E_ADDRESS_MOVED, with the statement for a host name, if StarRocks refuses the address
  */
 export async function moveBackend(sql: Sql, move: Move): Promise<void> {
@@ -34,7 +34,7 @@ export async function moveBackend(sql: Sql, move: Move): Promise<void> {
     } catch (error) {
       if (!(error instanceof SqlFailure)) throw error;
       if (REFUSALS.has(error.fault)) throw notMoved({ ...move, host: from }, error.message);
-      // Another BE of the machine may have gone first, or a killed run: SHOW decides.
+      // The step of another BE on this machine, or a killed run, may have changed the address already: SHOW decides.
       if (error.fault !== 'does-not-exist') throw error;
     }
   }

@@ -19,7 +19,7 @@ export interface Keys {
 export interface Answer {
   readonly status: number;
   readonly body: string;
-  /** The same, for objects that are no text. */
+  /** The body as bytes, for objects that are not text. */
   readonly bytes: Buffer;
 }
 
@@ -37,7 +37,7 @@ interface Request {
 /** Object storage, as one machine reaches it. */
 export interface Service {
   readonly endpoint: URL;
-  /** Only connects. */
+  /** Opens a connection to the endpoint, and sends nothing. */
   open(): Promise<unknown>;
   send(request: Request): Promise<Answer>;
 }
@@ -50,8 +50,8 @@ export interface ServiceOptions {
 }
 
 /**
- * Speaks to object storage through a machine.
- * @returns null if the location names no single place that could be asked, such as a name service of HDFS
+ * Runs `work` with a client that reaches the object storage through a machine.
+ * @returns null if the location names no single endpoint, as with a name service of HDFS
  * @throws DeployError E_STORAGE if the machine does not reach the storage, or what `work` throws
  */
 export async function withStorage<T>(
@@ -123,7 +123,7 @@ export function placeOf(location: string): { readonly bucket: string; readonly f
   return { bucket, folder };
 }
 
-/** Returns where the bucket may be: by the path, then by a host name of its own, because some services know only that. */
+/** Returns the URLs of a bucket: path style, then virtual-hosted style, because some services know only the second. */
 export function addressesOf(endpoint: URL, bucket: string): string[] {
   const named = new URL(endpoint);
   named.hostname = `${bucket}.${endpoint.hostname}`;
@@ -133,7 +133,7 @@ export function addressesOf(endpoint: URL, bucket: string): string[] {
 /** Returns the name of an object as the path of a URL. */
 export const urlPath = (name: string): string => `/${name.split('/').map(encodeURIComponent).join('/')}`;
 
-/** Returns the keys of cluster.yaml. With a role, they only serve to take that: see `BucketLogin`. */
+/** Returns the keys of cluster.yaml. With a role, they only serve to assume it: see `BucketLogin`. */
 export function keysOf({ properties, secrets }: VolumeSettings): Keys | null {
   const all: Readonly<Record<string, string>> = { ...properties, ...secrets };
   const { 'aws.s3.access_key': id, 'aws.s3.secret_key': secret, 'aws.s3.session_token': token } = all;
@@ -142,7 +142,6 @@ export function keysOf({ properties, secrets }: VolumeSettings): Keys | null {
   return { accessKeyId: id, secretAccessKey: secret, region, ...(token && { sessionToken: token }) };
 }
 
-/** The longest answer that is read. */
 const LONGEST = 64 * 2 ** 20;
 
 function send(stream: Duplex, request: Request): Promise<Answer> {
@@ -178,12 +177,12 @@ function send(stream: Duplex, request: Request): Promise<Answer> {
   });
 }
 
-/** Whether the service asks for another try: it is busy, or has a fault of its own. */
+/** Returns true if a retry may succeed: the service is busy, or has an internal error. */
 export const isPassing = ({ status, body }: Answer): boolean =>
   [408, 429, 500, 502, 503, 504].includes(status) ||
   (status >= 400 && /<Code>(RequestTimeout|Throttling|OperationAborted)</.test(body));
 
-/** The pauses before further tries of a request, where a person waits for the first sign of life. */
+/** Pauses between retries while a person waits for the first result. */
 export const SHORT_PAUSES_MS: readonly number[] = [100, 300, 900];
 
 /** Returns `NoSuchBucket: The specified bucket does not exist`. The rest of an S3 error quotes the request, with the key's id. */

@@ -21,7 +21,7 @@ interface Opened {
   readonly password: string | null;
 }
 
-/** Looks for the new password more often than other statements look for their effect. */
+/** Polls for the new password faster than other statements poll for their effect. */
 const PATIENCE: Patience = { ...ELECTION, pauseMs: 200 };
 
 /**

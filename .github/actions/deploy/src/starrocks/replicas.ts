@@ -6,19 +6,19 @@ import { Columns, type SqlRow } from './rows.ts';
 export interface DataTable {
   readonly database: string;
   readonly table: string;
-  /** Where SHOW PROC '/dbs' has it: `10001/10002`. */
+  /** Its path under SHOW PROC '/dbs', such as `10001/10002`. */
   readonly path: string;
-  /** A refresh makes its data anew. */
+  /** True for a materialized view, whose data a refresh can rebuild. */
   readonly materialized: boolean;
 }
 
-/** Tables of StarRocks itself, which it repairs and changes as it needs. */
+/** StarRocks' own database, whose tables it repairs and changes as it needs. */
 export const OWN_DATABASE = '_statistics_';
 
-/** SHOW PROC and ADMIN SHOW tell of every table, whatever the user may do with it; information_schema does not. */
+/** SHOW PROC and ADMIN SHOW list every table, whatever the user's rights on it; information_schema does not. */
 export const DATABASES = "SHOW PROC '/dbs'";
 
-/** Digits only, so that no value can leave the quotes. */
+/** Keeps only the digits of an id, so that no value can leave the quotes of a statement. */
 export const digits = (id: string): string => id.replace(/\D/g, '');
 
 export const tablesStatement = (databaseId: string): string => `SHOW PROC '/dbs/${digits(databaseId)}'`;
@@ -69,7 +69,7 @@ export const replicasStatement = (table: DataTable, partitions: ReadonlySet<stri
   `ADMIN SHOW REPLICA STATUS FROM ${tableName(table)}${partitions === null ? '' : ` PARTITION (${[...partitions].map(name => sqlName(name)).join(', ')})`} WHERE STATUS != "MISSING"`;
 
 /**
- * Counts the tablets that a BE has and that other BEs could not replace.
+ * Counts the tablets on a BE that would have too few healthy replicas without it.
  * @param rows every replica that exists
  * @param wanted how many replicas each of these tablets should have
  */

@@ -54,13 +54,13 @@ export async function createUser(
 }
 
 /**
- * Checks the rights that a deploy needs in the middle of its work, before it begins.
+ * Checks in advance the rights that a deploy would otherwise miss in the middle of its work.
  * @throws SqlFailure E_SQL_PRIVILEGE with the statement that grants what is missing
  */
 export async function checkRights(sql: Sql, user: string): Promise<void> {
   // This needs OPERATE, and SHOW FRONTENDS does not.
   await sql.query(ANSWERED_BY_LEADER);
-  // Only these roles have NODE, and every statement that needs it changes something.
+  // Only these roles have NODE. It cannot be tested directly, because every statement that needs it changes something.
   const roles = await sql.query("SELECT is_role_in_session('cluster_admin'), is_role_in_session('root')");
   if (hasRole(roles)) return;
   throw new SqlFailure('no-privilege', `The StarRocks user ${user} may not add or remove nodes.`, user);

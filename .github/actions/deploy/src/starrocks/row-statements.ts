@@ -1,7 +1,7 @@
 import { ROOT } from '../world/place.ts';
 import type { Sql } from './client.ts';
 
-/** Belongs to this program alone. */
+/** Only this program uses this database. */
 export const DATABASE = 'starrocks_ha_write_check';
 
 export const WRITE_KINDS = ['inserts', 'loads'] as const;
@@ -9,7 +9,7 @@ export type WriteKind = (typeof WRITE_KINDS)[number];
 
 export const ROW_TABLES: Readonly<Record<WriteKind, string>> = { inserts: 'acknowledged', loads: 'loaded' };
 
-/** Where a run writes these rows, also for people who look for a lost one. */
+/** Returns `database.table` for this kind of write. Reports name it, so that a person can look for a lost row. */
 export const tableOf = (kind: WriteKind): string => `${DATABASE}.${ROW_TABLES[kind]}`;
 
 export interface RowLayout {
@@ -39,8 +39,8 @@ function textsOf(statement: RowStatement, user: string): string[] {
     case 'writeRow':
       return [`INSERT INTO ${tableOf('inserts')} VALUES (${statement.number})`];
     case 'dropRows':
-      // Without FORCE, its tablets would stay for a day, and no BE that has one could be drained. The rights of other
-      // users than root would go with the database.
+      // Without FORCE, the tablets would stay for a day, and no BE that has one could be drained. Users other than root
+      // drop only the tables, because they would lose their rights with the database.
       return user === ROOT
         ? [`DROP DATABASE IF EXISTS ${DATABASE} FORCE`]
         : WRITE_KINDS.map(kind => `DROP TABLE IF EXISTS ${tableOf(kind)} FORCE`);
@@ -56,7 +56,7 @@ export async function sendRowStatement(sql: Sql, statement: RowStatement, user: 
 export const hasRows = async (sql: Sql): Promise<boolean> =>
   (await sql.query(`SHOW DATABASES LIKE '${DATABASE}'`)).length > 0;
 
-/** Counts the rows from 1 to `last` that are there, each once. @throws SqlFailure */
+/** Counts how many of the numbers from 1 to `last` the table has. @throws SqlFailure */
 export async function countRows(sql: Sql, kind: WriteKind, last: number): Promise<number> {
   const [row] = await sql.query(`SELECT COUNT(DISTINCT id) AS found FROM ${tableOf(kind)} WHERE id <= ${last}`);
   return Number(row?.['found']);

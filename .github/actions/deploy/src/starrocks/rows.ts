@@ -61,7 +61,7 @@ export class Columns {
   }
 }
 
-/** @param what is wrong with the answer */
+/** @param what a phrase that says what is wrong with the answer, such as `has no column IP` */
 export const unreadable = (statement: string, what: string): DeployError =>
   new DeployError({
     code: 'E_SQL_COLUMNS',
@@ -73,7 +73,10 @@ export const unreadable = (statement: string, what: string): DeployError =>
 export const OTHER_RELEASE =
   'This tool supports StarRocks 2.5 to 4.x. If the cluster runs one of these releases, report a bug with its number.';
 
-/** StarRocks keeps an IPv6 address as it was typed, or as Java spells it for a name. NetUtils.isSameIP takes all for one. */
+/**
+ * Normalizes an IPv6 address. StarRocks keeps it as it was typed, or as Java prints it for a host name, and treats all
+ * spellings as one (NetUtils.isSameIP).
+ */
 function hostOf(row: Columns): string {
   const host = row.text('IP');
   return host.startsWith(MAPPED) ? host : (shortIpv6(host.replace(/%.*/, '')) ?? host);

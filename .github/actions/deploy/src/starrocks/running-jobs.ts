@@ -6,8 +6,8 @@ import { httpGet } from './http-get.ts';
 export type RunningJobs = ReadonlyMap<string, number>;
 
 /**
- * Samples of the leader's metrics (MetricRepo.java). They count the jobs of all databases, so that one question is enough
- * for thousands of them. Stream loads and INSERTs are left out: they are short, and on a busy cluster some always run.
+ * Samples of the leader's metrics (MetricRepo.java). They count the jobs of all databases, so one request is enough for
+ * thousands of them. Stream loads and INSERTs are left out: they are short, and on a busy cluster some always run.
  */
 const KINDS: readonly (readonly [kind: string, sample: RegExp])[] = [
   ['schema change', /^starrocks_fe_job\{(?=.*job="alter")(?=.*type="SCHEMA_CHANGE").*\} (\d+)/],
@@ -17,7 +17,7 @@ const KINDS: readonly (readonly [kind: string, sample: RegExp])[] = [
 
 const METRICS_BYTES = 16 * 2 ** 20;
 
-/** @returns no jobs of a kind about which the leader does not say, for example because its metrics need a login */
+/** Counts running jobs. Leaves out a kind that the leader does not report, for example if its metrics need a login. */
 export async function observeRunningJobs(
   leader: Ask,
   { http_port, ...options }: FeOptions & { readonly http_port: number },

@@ -28,7 +28,7 @@ export async function readLoads(sql: Sql, databases: readonly string[] | null): 
   return found;
 }
 
-/** Somebody who waits for an operation, and may cancel it. */
+/** Gets the progress of an operation, and may cancel it. */
 export interface Watcher {
   readonly told?: ((progress: string) => void) | undefined;
   readonly signal?: AbortSignal | undefined;

@@ -19,7 +19,7 @@ const ALWAYS = 'tablet_max_versions';
 /** A global `sql_select_limit` would cut an answer that has no limit of its own. */
 const MOST_ROWS = 1_000_000;
 
-/** A BE has hundreds of settings, so only the changed ones and these are read. */
+/** A BE has hundreds of settings, so the statement reads only the changed ones and those in `names`. */
 export function runningBeStatement(names: readonly string[]): string {
   const list = [ALWAYS, ...names].map(name => `'${name.replace(/\W/g, '')}'`).join(', ');
   return `SELECT BE_ID, NAME, VALUE, \`DEFAULT\` FROM information_schema.be_configs WHERE MUTABLE AND (VALUE <> \`DEFAULT\` OR NAME IN (${list})) LIMIT ${MOST_ROWS}`;

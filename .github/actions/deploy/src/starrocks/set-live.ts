@@ -15,18 +15,18 @@ export interface SettingAccess extends SqlAccess {
   readonly setAlone?: (values: SetSettings['settings']) => Promise<void>;
 }
 
-/** What has been done to a node so far, also by an attempt that has failed. */
+/** Records the changes to a node so far, also those of a failed attempt, so that they can be undone. */
 export interface Given {
-  /** The values that it had instead. */
+  /** The values that the node had before. */
   readonly before: Record<string, string>;
   /** Whether any value went by SQL. */
   bySql: boolean;
 }
 
 /**
- * Gives settings to a running node, and reads them back there.
+ * Applies settings to a running node, and reads them back there.
  * @param access to the FE itself, or to any FE for a BE
- * @param given grows with what is done
+ * @param given is filled with the changes as they are made
  * @throws DeployError E_SETTING if the node needs a restart for a setting, E_SETTING_VALUE if it needs another value
  */
 export async function setLive(
@@ -106,7 +106,7 @@ async function set(sql: Sql, way: Way, name: string, statement: SetSettings): Pr
   try {
     await sql.query(way.setting(name, statement.settings[name] ?? ''));
   } catch (error) {
-    // Another FE is down, and all that run have the value: what this one says decides.
+    // Another FE is down, but all running FEs have the value. Reading it back from this FE decides.
     if (error instanceof SqlFailure && error.fault === 'partly') return;
     if (!(error instanceof SqlFailure) || !['refused', 'does-not-exist'].includes(error.fault)) throw error;
     throw BAD_VALUE.test(error.message)

@@ -6,8 +6,8 @@ import { SqlFailure } from './sql-failure.ts';
 const ANSWER_BYTES = 64 * 1024;
 
 /**
- * Gives settings to this FE alone, which no statement can do. It does nothing where that way is closed: for other users
- * than root (SetConfigAction.java), and on an FE without plain HTTP. The caller reads the values back.
+ * Applies settings to this FE alone, over HTTP, because the SQL statement always reaches all FEs. Does nothing for
+ * users other than root (SetConfigAction.java), or on an FE without plain HTTP. The caller reads the values back.
  * @throws SqlFailure if the FE does not answer in time
  */
 export async function setOnOneFe(

@@ -6,11 +6,11 @@ export interface TypedStatement {
 
 export interface Typed {
   readonly statements: readonly TypedStatement[];
-  /** Text behind the last statement, whose end is still to come. */
+  /** The text after the last complete statement. */
   readonly rest: string;
 }
 
-/** A character of a name without quotes. `$` is one, so `$$` begins a body only where no name goes on. */
+/** A character of an unquoted name. `$` is one, so `$$` begins a function body only outside of a name. */
 const LETTER = /[\w$\u0080-\uffff]/.source;
 
 /**

@@ -37,7 +37,7 @@ export class SqlFailure extends DeployError {
   readonly fault: Fault;
   readonly #user: string;
 
-  /** @param user who was refused, if that is not root, whom StarRocks refuses nothing */
+  /** @param user the user that the hint about a missing privilege names; root never lacks one */
   constructor(fault: Fault, message: string, user = 'root') {
     const { code, hint } = advice[fault];
     super({ code, hint: fault === 'no-privilege' ? `${hint}${grantOf(message, user)}` : hint, message });

@@ -7,9 +7,9 @@ import { propertyList, sqlName } from './quoting.ts';
 import { SqlFailure } from './sql-failure.ts';
 import { storageVolume, volumeStatement } from './survey-statements.ts';
 
-/** Where a cluster on object storage keeps its data, and the way in. */
+/** The location of a bucket, with its properties and credentials. */
 export interface VolumeSettings extends Pick<Bucket, 'location' | 'properties'> {
-  /** Values by property; null if this run was not given all of them, because it changes nothing. */
+  /** Secret values by property; null if the run lacks some of them, which only a run that changes nothing may. */
   readonly secrets: Readonly<Record<string, string>> | null;
 }
 
@@ -71,7 +71,7 @@ export const withScheme = (endpoint: string, properties: VolumeSettings['propert
     ? endpoint
     : `${properties['aws.s3.enable_ssl']?.toLowerCase() === 'true' ? 'https' : 'http'}://${endpoint}`;
 
-/** Returns the properties as StarRocks is to get them. */
+/** Returns the properties with a scheme in the S3 endpoint, as they are sent to StarRocks. */
 export function withWholeEndpoint(properties: VolumeSettings['properties']): VolumeSettings['properties'] {
   const endpoint = properties['aws.s3.endpoint'];
   return endpoint ? { ...properties, 'aws.s3.endpoint': withScheme(endpoint, properties) } : properties;
@@ -80,16 +80,16 @@ export function withWholeEndpoint(properties: VolumeSettings['properties']): Vol
 /** Properties that a volume keeps: StarRocks refuses to set them again, even to the same value. */
 const FIXED = /_partitioned_prefix$/;
 
-/** With these, the machines log in by themselves. Each wins over keys while it is on (AwsCloudCredential.java). */
+/** Properties that make the machines use their own credentials. Each overrides keys (AwsCloudCredential.java). */
 export const LOGINS = { 'aws.s3.use_instance_profile': 'false', 'aws.s3.use_aws_sdk_default_behavior': 'false' };
 
 /**
- * Properties without a value that means "as if it were not there". An empty one of Hadoop is a value, and without
- * path-style access StarRocks finds no bucket at an IP address.
+ * Properties that cannot be cleared: for Hadoop an empty value is still a value, and without path-style access
+ * StarRocks finds no bucket at an IP address.
  */
 const KEPT = /^(?:dfs|fs|hadoop|io|ipc)\.|\.enable_path_style_access$/;
 
-/** Switches off what the volume has: ALTER only adds and replaces, and no statement removes a property. */
+/** Returns values that clear the volume's properties: ALTER only adds and replaces, and no statement removes one. */
 const switchedOff = (shown: VolumeShown['shown']): Record<string, string> =>
   Object.fromEntries(
     Object.entries(shown)
@@ -139,8 +139,8 @@ export async function writeVolume(sql: Sql, settings: VolumeSettings): Promise<v
 }
 
 /*
- * StarRocks shows secrets as asterisks, so the volume's comment tells with which it was set: by a slow hash, because
- * many people may read the comment.
+ * StarRocks shows secrets as asterisks, so the volume's comment records a hash of the secrets that were set. The hash
+ * is a slow one, because many people may read the comment.
  */
 const SET_BY = 'Set by starrocks-ha';
 
@@ -155,7 +155,7 @@ const sorted = (values: Readonly<Record<string, string>>): string =>
 const propertiesHash = ({ properties }: VolumeSettings): string =>
   createHash('sha256').update(sorted(properties)).digest('hex').slice(0, 16);
 
-/** The last comment and its answer: a run reads the volume again and again. */
+/** Caches the last hash, because it is slow and a run reads the volume many times. */
 const hashed = new WeakMap<object, { readonly salt: string; readonly hash: string }>();
 
 function secretsHash(secrets: Readonly<Record<string, string>>, salt: string): string {

@@ -20,7 +20,7 @@ export interface HttpWay {
   readonly stream: Duplex;
 }
 
-/** With the second, the rows are committed, and become visible later. */
+/** With `Publish Timeout` the rows are committed too, and become visible later. */
 const ACKNOWLEDGED: readonly unknown[] = ['Success', 'Publish Timeout'];
 
 /**
@@ -50,7 +50,7 @@ async function put({ host, port, stream }: HttpWay, { database, table, rows, use
     method: 'PUT',
     path: `/api/${database}/${table}/_stream_load`,
     auth: `${user}:${password ?? ''}`,
-    // An FE refuses a load without the first, and never asks for the rows.
+    // An FE refuses a load without `expect`, and never asks for the rows.
     headers: { expect: '100-continue', 'content-length': Buffer.byteLength(rows) },
     createConnection: () => stream,
     signal,

@@ -5,7 +5,7 @@ export interface SurveyAccess {
   readonly password: string | null;
 }
 
-/** The most that one look may cost a cluster, however big it is. */
+/** Limits on the load that one survey puts on a cluster, however big that is. */
 export interface SurveyLimits {
   /** For everything together, in milliseconds. */
   readonly time: number;
@@ -15,10 +15,10 @@ export interface SurveyLimits {
   readonly frontends: number;
   /** BEs that are asked for their disks, the fullest first. */
   readonly backends: number;
-  /** Tables that are named. */
+  /** Tables that are listed by name. */
   readonly tables: number;
   /** Rows of BE settings. */
   readonly settings: number;
-  /** Replicas in the cluster: SHOW PROC '/statistic' walks over all of them. */
+  /** Tablets are counted only up to this number of replicas, because SHOW PROC '/statistic' walks over all of them. */
   readonly replicas: number;
 }

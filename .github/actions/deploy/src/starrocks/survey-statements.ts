@@ -7,8 +7,8 @@ import type { SqlRow } from './rows.ts';
 const replicas = "get_json_string(PROPERTIES, '$.replication_num')";
 
 /**
- * Reads the definitions of tables, not their partitions: the leader needs milliseconds for thousands of tables. Leaves out
- * tables on which the user has no right, and says nothing about that.
+ * Reads the definitions of tables, not their partitions: the leader needs milliseconds for thousands of tables.
+ * StarRocks silently leaves out tables on which the user has no right.
  */
 export const thinTablesStatement = (limit: number): string =>
   `SELECT TABLE_SCHEMA, TABLE_NAME, ${replicas} AS REPLICAS FROM information_schema.tables_config WHERE ${replicas} IN ('1', '2') AND TABLE_SCHEMA <> '${OWN_DATABASE}' LIMIT ${limit + 1}`;
@@ -73,7 +73,7 @@ export const storageDisks = (rows: readonly SqlRow[]): StorageDisk[] =>
 
 export const volumeStatement = (name: string): string => `DESC STORAGE VOLUME ${sqlName(name)}`;
 
-/** @param row of the answer */
+/** @param row of DESC STORAGE VOLUME */
 export function storageVolume(row: SqlRow): VolumeSeen {
   const properties = row['Params'] ?? '';
   return { location: row['Location'] ?? '', properties: properties === '' ? {} : JSON.parse(properties) };

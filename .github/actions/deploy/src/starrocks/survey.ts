@@ -48,7 +48,7 @@ export async function surveyCluster(access: SurveyAccess, limits: SurveyLimits =
   try {
     await reader.connect();
     await reader.set(SESSION_IN_UTC);
-    // StarRocks itself ends a query that this look no longer waits for.
+    // Let StarRocks end a query that the survey no longer waits for.
     await reader.set(`SET query_timeout = ${Math.ceil((0.8 * limits.statement) / 1000)}`);
     const { led, frontends, backends, compute_nodes } = await members(reader);
     // SHOW PROC is answered by the asked FE, and a follower may lag.
@@ -194,7 +194,7 @@ async function disks(
   return found;
 }
 
-/** Each FE has settings of its own, in memory, and only itself tells them. */
+/** Asks each FE for its settings, which it keeps in its own memory and shows to its own clients only. */
 async function settingsOfFes(
   frontends: readonly FrontendRow[],
   own: Known<Settings>,

@@ -9,7 +9,7 @@ const REPORT = /"lastSuccessReportTabletsTime":"(\d[^"]+)"/;
  * @param now milliseconds since the epoch, by the cluster's clocks
  */
 export function withReports(rows: readonly BackendRow[], now: number): BackendRow[] {
-  // The functions for the other times know heartbeats.
+  // Shape the times as heartbeats, so that the functions for time zones can convert them.
   const reports = rows.map(({ raw, alive }) => {
     const [, time = 'NULL'] = REPORT.exec(raw['Status'] ?? '') ?? [];
     return { Alive: String(alive), LastHeartbeat: time };

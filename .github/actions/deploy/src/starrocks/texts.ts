@@ -1,4 +1,4 @@
-/** The meaning of an error text from StarRocks, or from the way to it, for the sender of the statement. */
+/** The kind of a failure, as read from an error of StarRocks or of the connection to it. */
 export type Fault =
   | 'access-denied'
   /** The FE takes TLS only. */
@@ -37,11 +37,11 @@ const texts: readonly (readonly [Fault, RegExp])[] = [
   ],
 ];
 
-/** Returns the meaning of an error text from StarRocks; an unknown text is `refused`. */
+/** Returns the kind of failure that an error text of StarRocks describes; `refused` for an unknown text. */
 export function classify(message: string): Fault {
   return texts.find(([, text]) => text.test(message))?.[0] ?? 'refused';
 }
 
-/** Returns true if the fault may pass by itself, so that another try makes sense. */
+/** Returns true if the fault may go away by itself, so that a retry makes sense. */
 export const passes = (fault: Fault): boolean =>
   fault === 'busy' || fault === 'no-leader' || fault === 'timeout' || fault === 'closed';

@@ -14,13 +14,13 @@ import { SqlSession } from './sql-session.ts';
 import type { SurveyAccess, SurveyLimits } from './survey-access.ts';
 import { byReplicas, SEES_EVERYTHING, thinTables, thinTablesStatement } from './survey-statements.ts';
 
-/** Part of the time of a look that this may take. */
+/** The share of a survey's time limit that the search for these tables may take. */
 const SHARE = 1 / 3;
 
 /**
  * Finds tables with one or two replicas for a user who may not see every table in information_schema. Asks for the
- * partitions of each table, which takes no right on it, but OPERATE on SYSTEM.
- * @param end `performance.now()` at which the look ends
+ * partitions of each table, which needs no right on the table, only OPERATE on SYSTEM.
+ * @param end `performance.now()` at which the survey ends
  */
 export async function thinTablesByProc(
   { user, password, host, query_port }: SurveyAccess,
@@ -61,7 +61,10 @@ async function fewestReplicas(sql: Sql, table: DataTable): Promise<readonly [nam
   return [`${table.database}.${table.table}`, Math.min(...counts)];
 }
 
-/** Finds the same tables through a machine of the cluster. It sees single partitions too, and needs no BE. */
+/**
+ * Finds tables that have a partition with one or two replicas, through a machine of the cluster. Sends one statement
+ * for each table, and needs no BE.
+ */
 export async function observeLowReplicaTables(ask: Ask, options: FeOptions): Promise<Known<readonly string[]>> {
   const replicas = await askTables(ask, options, ({ database }) => database !== OWN_DATABASE, fewestReplicas);
   if (replicas === null)
@@ -75,10 +78,9 @@ export async function observeLowReplicaTables(ask: Ask, options: FeOptions): Pro
 const oneByOne = (user: string): string =>
   `to ask for one by one, and ${user} may not list them all: log in as root, or as a user with the role db_admin`;
 
-/** More of them are not counted. */
 const COUNTED = 1000;
 
-/** Finds the same tables with one question, for a user who sees every table. */
+/** Finds tables defined with one or two replicas, in one query. Needs a user who sees every table. */
 export async function observeThinTables(ask: Ask, options: FeOptions): Promise<Known<ThinTables>> {
   try {
     return await inFeSession(ask, options, async sql => {

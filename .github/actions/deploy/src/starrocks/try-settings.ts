@@ -10,7 +10,7 @@ export type NodeHealth = Pick<Node, 'row' | 'answers'>;
 
 export interface Trial {
   readonly access: SettingAccess;
-  /** They have the values too if these went to an FE by SQL. */
+  /** The other FEs, which get the values too if these are sent to an FE by SQL. */
   readonly otherFes: readonly SqlAccess[];
   readonly look: () => Promise<NodeHealth>;
   /** Limits the wait for the heartbeats, and that for a node that has failed. */
@@ -18,15 +18,15 @@ export interface Trial {
   readonly progress?: ((text: string) => void) | undefined;
 }
 
-/** The leader sends one every 5 s. */
+/** Heartbeats for which a node must stay healthy. The leader sends one every 5 s. */
 const HEARTBEATS = 3;
 
 const ONCE: Patience = { limitMs: 0, pauseMs: 0 };
 
 /**
- * Gives settings to one node, and returns when the node has stayed well with them for some heartbeats. Otherwise it takes
- * them back. The conf file still has the old values, so a node that ends starts with those.
- * @throws DeployError E_SETTING_HARMS, or that of `setLive`
+ * Applies settings to one node, and returns when the node has stayed healthy for some heartbeats. Otherwise restores
+ * the old values. The conf file still has these, so a node that crashes restarts with them.
+ * @throws DeployError E_SETTING_HARMS, or that of `applyLiveSettings`
  */
 export async function trySettings(statement: SetSettings, trial: Trial): Promise<void> {
   const first = await trial.look();
@@ -44,7 +44,7 @@ export async function trySettings(statement: SetSettings, trial: Trial): Promise
   throw harms(statement, harm, await takeBack(back, trial));
 }
 
-/** A value may end the node before it answers. That must lead neither to another try, nor to a restart with that value. */
+/** A value may crash the node before it answers. That must lead neither to a retry nor to a restart with that value. */
 async function giveOnce(statement: SetSettings, { access }: Trial, given: Given): Promise<boolean> {
   try {
     await setLive(access, statement, ONCE, given);
@@ -55,7 +55,7 @@ async function giveOnce(statement: SetSettings, { access }: Trial, given: Given)
   }
 }
 
-/** Looks at the node until the limit is over. A run that was cancelled need not wait for that. */
+/** Polls the node until the time limit. The timer does not keep a cancelled run alive. */
 async function* looks({ look, patience }: Trial): AsyncGenerator<NodeHealth> {
   const end = performance.now() + patience.limitMs;
   do {
@@ -64,7 +64,7 @@ async function* looks({ look, patience }: Trial): AsyncGenerator<NodeHealth> {
   } while (performance.now() < end);
 }
 
-/** Returns what happened to the node, as a predicate; null if it has stayed well. */
+/** Returns a phrase such as `stopped answering`; null if the node has stayed healthy. */
 async function watch(first: NodeHealth, trial: Trial): Promise<string | null> {
   const heard = new Set<string | null>();
   let started = first.row && startTime(first.row);

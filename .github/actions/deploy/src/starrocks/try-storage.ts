@@ -41,7 +41,7 @@ async function tryBucket(service: Service, settings: VolumeSettings, { key }: Se
   const isOfMachines = key === 'shared_data' && roleOf(settings) !== undefined;
   const keys = isOfMachines ? null : await new BucketLogin(settings).keys(service);
   const attempt = async (address: string): Promise<Outcome> => {
-    // A service that cannot be asked for an object without keys still says that the bucket does not exist.
+    // Without keys no object can be written, but the service still says if the bucket does not exist.
     if (keys === null) {
       const { status } = await service.send({ method: 'HEAD', url: new URL(`${address}/`), keys });
       return status === 404 ? { status, said: 'NoSuchBucket: it does not exist' } : { status: 200, said: '' };

@@ -45,7 +45,7 @@ export async function readUnhealthyTablets(sql: Sql): Promise<UnhealthyTablet[]>
 
 interface TableRows {
   readonly partitions: readonly SqlRow[];
-  /** ReplicaIds of broken replicas, which look whole in the list of an index. */
+  /** ReplicaIds of broken replicas, which look healthy in the list of an index. */
   readonly bad: ReadonlySet<string | undefined>;
 }
 
@@ -92,7 +92,7 @@ function stateOf(rows: readonly SqlRow[]): Pick<UnhealthyTablet, 'whole_on' | 'v
   };
 }
 
-/** Returns what the tablet scheduler says of most tablets that wait for it; null if it says nothing. */
+/** Returns the most common error of the tablets that wait for the tablet scheduler; null if there is none. */
 export async function readCloneError(sql: Sql): Promise<string | null> {
   const rows = await sql.query("SHOW PROC '/cluster_balance/pending_tablets'");
   const messages = rows.map(row => row['ErrMsg']?.trim() ?? '').filter(message => message !== '');

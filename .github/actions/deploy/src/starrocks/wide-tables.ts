@@ -4,7 +4,7 @@ import { askTables } from './each-table.ts';
 import { type DataTable, OWN_DATABASE, partitionsStatement, wideTable } from './replicas.ts';
 
 /**
- * Finds tables that need more BEs than there will be. Asks for each table, so ask only if a BE leaves.
+ * Finds tables with more replicas than BEs that stay. Sends a statement for each table, so call it only if a BE leaves.
  * @param backends how many BEs stay
  * @returns null if the FE does not answer everything within the limit
  */

@@ -3,7 +3,7 @@ import type { Backups } from '#compiler/contract/cluster-json.ts';
 import type { Deviation } from './deviation.ts';
 import { span } from './time-span.ts';
 
-/** When the data of a backup was copied, and whether some of it has come back with all its rows. */
+/** When a backup began, and whether a test restore brought a part of it back with all its rows. */
 export interface BackupSeen {
   readonly begun: Date;
   readonly proven: boolean;
@@ -18,7 +18,9 @@ export function ageOfBackups(all: readonly BackupSeen[], now: Date): string {
   return `The last backup is ${ago(last)}, ${proven === undefined ? 'and none has proven itself' : `and the last proven one ${ago(proven)}`}.`;
 }
 
-/** Returns what is too old. @param all the newest first */
+/**
+ * Returns a warning if the last backup is overdue, and one if the last proven backup is. @param all the newest first
+ */
 export function lateBackups({ every, prove }: Backups, all: readonly BackupSeen[], now: Date): Deviation[] {
   const isLate = (one: BackupSeen | undefined, period: string): boolean =>
     one === undefined || now.getTime() - one.begun.getTime() > 1000 * lateAfterSeconds(period);
@@ -40,7 +42,7 @@ export function lateBackups({ every, prove }: Backups, all: readonly BackupSeen[
 
 const PROVE = '`npm run backup -- --prove` brings a part of the last one back, and compares it.';
 
-/** The time and not the age, which would be another one in each check. */
+/** Shows the time, not the age, which would differ in every check. */
 const from = (one: BackupSeen | undefined): string =>
   one === undefined ? 'none' : `the last one from ${one.begun.toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 
@@ -56,5 +58,5 @@ export const unknownBackups = ({ every }: Pick<Backups, 'every'>, why: string, h
   ...{ found: `no answer from the bucket (${why.replace(/\.$/, '')})`, hint },
 });
 
-/** The cluster itself is as declared, but a person has something to do. */
+/** Whether the deviation is about backups. The cluster itself is then as declared, but a person has to act. */
 export const isLateBackup = ({ kind }: Deviation): boolean => kind === 'no-new-backup' || kind === 'no-proven-backup';

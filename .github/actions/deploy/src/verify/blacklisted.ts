@@ -4,7 +4,7 @@ import { type Blacklisting, blacklistings } from '../world/blacklists.ts';
 import { type BeNode, blacklistedBackends, computing, type View } from '../world/situation.ts';
 import type { Deviation } from './deviation.ts';
 
-/** Names each BE that an FE does not use. Its row is alive all the same, so nothing else shows it. */
+/** Returns a deviation for each BE that an FE has blacklisted. Its row stays alive, so nothing else shows that. */
 export const blacklisted = (v: View): Deviation[] =>
   blacklistedBackends(v).flatMap(node =>
     [...groupBy(blacklistings(v.world, node), ({ by }) => by).values()].flatMap((entries): Deviation[] => {

@@ -13,5 +13,5 @@ const byNode = memoize((v: View) => {
   return groupBy(all, ({ node }) => node ?? '');
 });
 
-/** Returns what differs among the things that SQL applies. @param node its key; null for the whole cluster */
+/** Returns the deviations in the things that SQL applies. @param node its key; null for the whole cluster */
 export const sqlFindings = (v: View, node: string | null): readonly Deviation[] => byNode(v).get(node ?? '') ?? [];

@@ -40,9 +40,9 @@ export function changed(
   const led = after.led ?? [];
   const restarting = new Set(led.length > 1 ? led : []);
   const now = new Map(nodes(declared, after, restarting).map(node => [node.key, node]));
-  // A BE takes its id along when a step gives it the new address of its machine.
+  // A BE keeps its id when a step gives it the new address of its machine.
   const moved = new Set([...now.values()].flatMap(node => (named.has(node.key) ? (idOf(node) ?? []) : [])));
-  // A later step may drop it there, because its storage is gone.
+  // A later step may drop the BE's old row, if its storage is gone.
   const former = formerPlaces(declared, before, named);
   return nodes(declared, before.cluster.value, restarting)
     .filter(node => !former.has(node.place))
@@ -78,7 +78,7 @@ function formerPlaces(declared: readonly CompiledHost[], { hosts }: World, named
 /** The BackendId; undefined for an FE. */
 const idOf = ({ traits }: Seen): string | null | undefined => traits.find(([name]) => name === 'BackendId')?.[1];
 
-/** A run that was killed may have restarted the node, and the leader hears of that only now. */
+/** Whether an earlier, killed run restarted the node, and the leader had not noticed when this run began. */
 function startedBefore({ key, start }: Seen, { hosts }: World): boolean {
   const container = containerAt(hosts, key);
   return container !== undefined && isNews(container.started_at, start);

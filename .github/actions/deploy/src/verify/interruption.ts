@@ -31,7 +31,7 @@ export interface Statements {
   readonly pauses: Gaps;
 }
 
-/** Clients that connected, asked one question and left. */
+/** Counts of probes that connected, sent one query and disconnected. */
 export interface Connections {
   readonly tried: number;
   readonly failed: number;
@@ -48,7 +48,7 @@ export interface Gaps {
   readonly count: number;
   /** 0 if there was none. */
   readonly longest_seconds: number;
-  /** How the leader moved in the longest one; null if it did not. */
+  /** The change of leader during the longest gap; null if there was none. */
   readonly leader: { readonly from: string; readonly to: string } | null;
 }
 
@@ -69,10 +69,10 @@ interface Move extends Span {
 /** A shorter silence is no gap: a slow network or a busy machine causes one too. */
 const SHORTEST_GAP_MS = 1000;
 
-/** The probes follow each other faster, so after a longer rest the runner itself was too busy to hear an answer. */
+/** Ticks come more often than this, so a longer pause means that the runner was too busy to notice an answer. */
 const BUSY_MS = 250;
 
-/** Only the last ones are needed, because each explains a gap that has just ended. */
+/** Number of leader changes to keep. Each explains a gap that has just ended, so old ones are not needed. */
 const MOVES = 10;
 
 /** Turns the results of single probes into what clients noticed. Needs the same little memory however long it runs. */
@@ -126,7 +126,7 @@ export class InterruptionMeter {
     this.#failed.set(fe, (this.#failed.get(fe) ?? 0) + 1);
   }
 
-  /** A client sends a statement. Returns the function that takes its end: why it failed, or null. */
+  /** Records that a client sends a statement. Call the returned function when it ends, with its error or null. */
   sends(kind: StatementKind, begin: number): (error: string | null, end: number) => void {
     this.tick(begin);
     const count = this.#statements.get(kind) ?? { tried: 0, failed: 0, silence: new Silence(begin) };
@@ -141,7 +141,7 @@ export class InterruptionMeter {
     };
   }
 
-  /** Counts a new connection through the proxies. They count from the first one on that is answered. */
+  /** Counts a new connection through the proxies. Failures before the first successful one are ignored. */
   connected(isAnswered: boolean, { begin, end }: Span): void {
     this.tick(end);
     if (!isAnswered && (this.#connections === null || this.#lastBusy >= begin)) return;
@@ -149,14 +149,14 @@ export class InterruptionMeter {
     this.#connections = { tried: tried + 1, failed: failed + (isAnswered ? 0 : 1) };
   }
 
-  /** The run begins an operation that stops this FE, which is not expected to answer until it has done so again. */
+  /** Records that the run begins to stop this FE. Its failed probes do not count until it has answered again. */
   stops(fe: string): void {
     this.#stopping.add(fe);
     this.#stopped.add(fe);
     this.#expected.delete(fe);
   }
 
-  /** That operation is over. The FE may still be starting. */
+  /** Records that the operation that stopped this FE has ended. The FE may still be starting. */
   hasStopped(fe: string): void {
     this.#stopping.delete(fe);
   }
@@ -170,7 +170,7 @@ export class InterruptionMeter {
     return this.#stopped.has(fe) && !this.#expected.has(fe);
   }
 
-  /** Notes who leads, as often as anybody learns it. */
+  /** Records the current leader. Call it whenever a probe or an observation shows one. */
   leads(host: string, now: number): void {
     const { host: from, seen: begin } = this.#leader;
     this.#leader = { host, seen: now };
@@ -221,8 +221,8 @@ interface Found {
 class Silence {
   #begin: number;
   /**
-   * False while nobody waits for an answer, and until the first probe has come back: until then nobody knows whether FEs or
-   * the way to them are slow.
+   * False while no answer is awaited, and until the first probe has returned: before that, it is unknown whether the
+   * FEs or the connections to them are slow.
    */
   #isCertain = false;
   #found: Found = { count: 0, longest: null };
@@ -237,13 +237,13 @@ class Silence {
     this.#isCertain = true;
   }
 
-  /** Ends it, and begins no other before `resume`. */
+  /** Ends the current silence. The next one begins only with `resume`. */
   rest(now: number): void {
     this.end(now);
     this.#isCertain = false;
   }
 
-  /** Begins one, unless one lasts already. */
+  /** Begins a silence, unless one is already running. */
   resume(now: number): void {
     if (!this.#isCertain) this.end(now);
   }

@@ -1,7 +1,7 @@
 import { bracketed } from '#compiler/contract/address.ts';
 import type { Deviation, DeviationKind } from './deviation.ts';
 
-/** Differences from cluster.yaml that a change would end. All others mean that a node does not work. */
+/** Deviations that a pending change would fix. All others mean that a node does not work. */
 const UNCHANGED: ReadonlySet<DeviationKind> = new Set([
   ...(['missing', 'stranger', 'decommissioned', 'wrong-role', 'wrong-version'] as const),
   ...(['wrong-image', 'wrong-ports', 'wrong-location'] as const),
@@ -12,8 +12,8 @@ interface Change {
 }
 
 /**
- * Returns the deviations, with those as warnings that are there because a change of the machine is still to come.
- * @param changes left for later, or not deployed yet
+ * Returns the deviations, with those turned into warnings that a pending change of their machine explains.
+ * @param changes postponed, or not deployed yet
  */
 export const withLeftForLater = (all: readonly Deviation[], changes: readonly Change[]): readonly Deviation[] =>
   all.map(one => (UNCHANGED.has(one.kind) && changes.some(isAbout(one)) ? { ...one, severity: 'warning' } : one));

@@ -3,7 +3,7 @@ import { lookAt, lostFolders, runsWithoutData } from '../world/situation.ts';
 import type { World } from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
 
-/** Finds BEs that run on after they have lost data. Nothing else shows that: their rows stay alive, and they answer. */
+/** Finds BEs that keep running after they have lost data. Nothing else shows that: they answer, and stay alive. */
 export const lostData = (desired: ClusterJson, world: World): Deviation[] =>
   lookAt(desired, world)
     .backends.filter(runsWithoutData)

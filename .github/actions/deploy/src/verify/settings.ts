@@ -16,7 +16,7 @@ export const setByHand = (v: View): Deviation[] =>
     hint: `The next restart takes it back. ${toKeep}`,
   }));
 
-/** Names the running values that nobody has compared. */
+/** Returns a warning for running settings and global variables that could not be read, and so were not compared. */
 export const unreadSettings = (v: View): Deviation[] => [
   ...unreadOfNodes(v),
   ...(v.desired.variables !== undefined && v.rows?.variables === undefined ? [UNREAD_VARIABLES] : []),

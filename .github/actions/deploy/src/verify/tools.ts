@@ -18,13 +18,16 @@ function silentTools(desired: ClusterJson, after: World): Deviation[] {
     const { host, service, key } = tool;
     const logs = `npm run repair -- logs --hosts ${host.address} --service ${service.name}`;
     const hint = `Deploy: it starts what does not run. If that does not help, read the log: \`${logs}\`.`;
-    // A status before the deploy of a change is no alarm.
+    // A change that is not deployed yet is no reason for an alarm.
     const severity = found === OUTDATED ? 'warning' : 'error';
     return [{ kind: 'silent', severity, node: key, expected: `an answer at ${urlOf(tool)}`, found, hint }];
   });
 }
 
-/** Finds the address of clients where it must not be. Clients then reach now one machine and now another, and lose their connections. */
+/**
+ * Finds machines that have the virtual IP and should not. Clients then alternate between machines, and lose their
+ * connections.
+ */
 function strayAddresses(desired: ClusterJson, { hosts }: World): Deviation[] {
   const stray = { kind: 'stray-address', severity: 'error' } as const;
   const left = [...machinesOf(hosts)].flatMap(([host, machine]): Deviation[] => {
@@ -53,13 +56,13 @@ export const monitoringRows = (desired: ClusterJson, after: World): Row[] =>
     isProxy(tool.service.name) ? [] : { Monitoring: tool.service.kind, ...stateOf(tool, after) },
   );
 
-/** Returns one row for each place where clients connect. */
+/** Returns one row for each proxy through which clients connect. */
 export const proxyRows = (desired: ClusterJson, after: World): Row[] =>
   placesOf(desired.hosts).tools.flatMap(tool =>
     isProxy(tool.service.name) ? { 'For clients': nameOf(tool, after), ...stateOf(tool, after) } : [],
   );
 
-/** All rows of keepalived have the same URL. */
+/** Adds the host to the name of keepalived, because all its rows have the same URL. */
 function nameOf({ host, service: { kind, moving_address } }: Place<ToolService>, { hosts }: World): string {
   if (moving_address === undefined) return kind;
   return `${kind} on ${host.address}${holdersOf(moving_address, hosts).includes(host.address) ? ' (has the address)' : ''}`;

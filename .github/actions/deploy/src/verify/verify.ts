@@ -77,12 +77,14 @@ export function verify(
     ...setByHand(v),
     ...(before === null ? [] : changed([...desired.hosts, ...after.leaving], before, rows, named)),
   ];
-  // A node that fails keeps the others from telling their settings, and is the greater news.
+  // A failed node keeps the others from reporting their settings, and matters more.
   const unread = found.some(({ severity }) => severity === 'error') ? [] : unreadSettings(v);
   return [...found.map(stoppedOnPurpose(after)), ...unread, ...brokenTools(own, after)];
 }
 
-/** Leaves out machines of other clusters: the run reports these, and all that they show is about the other one. */
+/**
+ * Leaves out the machines of other clusters. The run reports them separately, and their facts are not about this one.
+ */
 const ours = (desired: ClusterJson, { hosts }: World): ClusterJson => ({
   ...desired,
   hosts: desired.hosts.filter(({ address }) => {
@@ -172,7 +174,7 @@ function wrongClocks({ desired, machines }: View): Deviation[] {
   });
 }
 
-/** The word is for one loss: the next disk may only be unmounted, and its data would be given up too. */
+/** `disks_lost` is meant for one loss: the next empty disk may only be unmounted, and would be given up too. */
 function disksLostSet(host: CompiledHost, after: World): Deviation[] {
   const machine = after.hosts[host.address];
   if (host.disks_lost !== true || machine?.known !== true) return [];
@@ -312,7 +314,7 @@ function backend(v: View, host: CompiledHost, be: BeService, rows: ClusterRows):
   return [...found, ...wrongVersion(node, v.desired, row.version)];
 }
 
-/** Whether a row that no node has may be about this one: `undeclared` tells of it. */
+/** Whether an undeclared row may belong to this node. `undeclared` reports that row. */
 const isNamed = (v: View, key: string): boolean =>
   strangers(v).some(({ nodes }) => nodes.some(node => node.key === key));
 
@@ -352,7 +354,7 @@ function undeclared(v: View): Deviation[] {
   const others = isForeign(v) ? [] : strangers(v);
   return [
     ...leaving,
-    // `frontend` tells of an FE with other ports.
+    // `frontend` already reports an FE with other ports.
     ...others.filter(({ code }) => code !== 'E_FE_PORT_MOVED').map(differently),
   ];
 }

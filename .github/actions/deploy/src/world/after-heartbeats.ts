@@ -103,13 +103,13 @@ export function afterHeartbeats(desired: ClusterJson, world: World): World {
   };
 }
 
-/** An FE removes the entries that it has added itself. */
+/** An FE removes its automatic blacklist entries by itself, so only the manual ones remain. */
 const settledBlacklist = (list: Known<readonly BlacklistEntry[]> | undefined): Known<readonly BlacklistEntry[]> =>
   known(list?.known === true ? list.value.filter(({ automatic }) => !automatic) : []);
 
 /**
- * Returns the machines as if nodes were stopped that crash again and again with a definition that cluster.yaml has corrected
- * since. They do not recover before they get the new one. Nodes whose release changes must wait for their turn instead.
+ * Returns the machines with crash-looping nodes marked as stopped, if cluster.yaml has corrected their definition
+ * since: they cannot recover before they get the new one. A node whose release changes must wait for its turn instead.
  */
 function withoutCrashing({ hosts }: ClusterJson, machines: Machines, answers: World['answers']): Machines {
   let found: Map<string, HostWorld> | null = null;
@@ -157,8 +157,8 @@ function withAnswers(before: World['answers'], answering: ReadonlyMap<string, bo
 }
 
 /**
- * The start script of an empty node registers it at an FE that it knows, but only while root needs no password.
- * Otherwise the node waits until the deploy registers it.
+ * Adds the rows of nodes that register themselves. The start script of an empty node does that at an FE that it knows,
+ * but only while root needs no password. Otherwise the node waits until the deploy registers it.
  */
 function registered(desired: ClusterJson, cluster: World['cluster'], machines: Machines): World['cluster'] {
   if (!cluster.known) return cluster;
@@ -233,7 +233,7 @@ function changedMachines(
   return changed;
 }
 
-/** Containers whose nodes answer are healthy. */
+/** Returns the machine with the containers of all answering nodes marked healthy. */
 export function withHealth(machine: HostWorld, address: string, answers: World['answers']): HostWorld {
   if (machine.containers.every(one => isWell(one) || !doesAnswer(answers, nodeKey(address, one.service))))
     return machine;
@@ -303,7 +303,7 @@ const isRunning = (machine: HostWorld | undefined, service: string): boolean =>
   (machine.containers.some(one => one.service === service && lives(machine, one)) ||
     machine.by_hand.some(one => one.service === service && lives(machine, one)));
 
-/** Only a start notices lost data: a process that has answered goes on without it. */
+/** A BE notices lost data only when it starts, so a process that is past its start keeps running without the data. */
 const runsOn = ({ containers }: HostWorld, name: string): boolean =>
   containers.some(({ service, state, health }) => service === name && state === 'running' && health !== 'starting');
 
@@ -356,7 +356,10 @@ function elect(desired: ClusterJson, { cluster }: World, machines: Machines): Wo
   });
 }
 
-/** Members from before a full stop: their machines remember it, and BEs on unreachable machines count as members. */
+/**
+ * Returns the rows of the BEs that were members before a full stop, as their machines record it. BEs on unreachable
+ * machines count as members.
+ */
 function knownBackends(desired: ClusterJson, machines: Machines): BackendRow[] {
   return desired.hosts.flatMap(host => {
     const machine = machines.get(host.address);
@@ -370,7 +373,7 @@ function knownBackends(desired: ClusterJson, machines: Machines): BackendRow[] {
   });
 }
 
-/** A compute node writes nothing down: with a container, it was registered. */
+/** A compute node keeps no record of its membership, so it counts as registered if it has a container. */
 function wasMember({ be, containers }: HostWorld, { name, index }: BeService): boolean {
   if (index === 'cn') return containers.some(({ service }) => service === name);
   const data = be[name];

@@ -12,8 +12,9 @@ import {
 } from './world.ts';
 
 /*
- * An FE sends neither queries nor writes to a BE on its blacklist, though the row of the BE stays alive. Each FE has a list
- * of its own, in memory. An entry names no author, so a run first notes on the BE's machine which FEs it is going to tell.
+ * An FE sends neither queries nor writes to a BE on its blacklist, although the BE's row stays alive. Each FE has its
+ * own list, in memory. An entry does not say who added it, so a run first records on the BE's machine which FEs it is
+ * about to ask.
  */
 
 interface Backend {
@@ -30,7 +31,7 @@ export interface Blacklisting {
   readonly by: 'run' | 'person' | 'starrocks';
 }
 
-/** Returns the addresses of the FEs that a run has asked to blacklist the BE, by the note on its machine. */
+/** Returns the addresses of the FEs that a run has asked to blacklist the BE, as recorded on the BE's machine. */
 export const notedFrontends = ({ machine, service }: Backend): readonly string[] =>
   machine?.be[service.name]?.blacklisted_on ?? [];
 
@@ -40,7 +41,10 @@ export function blacklistOf({ blacklists, answers }: World, frontend: string): r
   return list?.known === true && doesAnswer(answers, nodeKey(frontend, 'starrocks-fe')) ? list.value : null;
 }
 
-/** Returns the FEs that keep clients away from this BE. A noted entry counts until the FE shows that it is gone, or stops. */
+/**
+ * Returns the FEs that keep clients away from this BE. An entry that a run has recorded counts until the FE shows that
+ * the entry is gone, or until the FE stops.
+ */
 export function blacklistings(world: World, node: Backend): Blacklisting[] {
   const { row } = node;
   if (row === null) return [];
@@ -54,7 +58,7 @@ export function blacklistings(world: World, node: Backend): Blacklisting[] {
   });
 }
 
-/** Whether the process of an FE may still run. One that does not answer keeps its list all the same. */
+/** Whether the FE's process may still be running. An FE that does not answer still keeps its blacklist. */
 function mayRun({ cluster, hosts }: World, frontend: string): boolean {
   if (machineAt(hosts, frontend) !== undefined)
     return containerAt(hosts, nodeKey(frontend, 'starrocks-fe'))?.state === 'running';
@@ -67,7 +71,7 @@ export const unreadBlacklists = ({ blacklists = {}, answers }: World): string[] 
     frontend => blacklists[frontend]?.known === false && doesAnswer(answers, nodeKey(frontend, 'starrocks-fe')),
   );
 
-/** Whether a new look may show other lists, though nobody has changed them. */
+/** Whether the next observation may show different blacklists although nobody has changed them. */
 export const changesByItself = ({ blacklists = {} }: World): boolean =>
   Object.values(blacklists).some(list => !list.known || list.value.some(({ automatic }) => automatic));
 

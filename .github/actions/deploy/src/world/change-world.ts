@@ -31,7 +31,7 @@ export function withRows(world: World, change: (rows: ClusterRows) => Partial<Cl
 export const changedBackend = (world: World, node: Parameters<typeof isAt>[1], change: Partial<BackendRow>): World =>
   withRows(world, rows => ({ backends: rows.backends.map(row => (isAt(row, node) ? { ...row, ...change } : row)) }));
 
-/** Another FE leads, and the one that led follows it. */
+/** Returns the world in which the FE on `host` leads, and the former leader is a follower. */
 export function ledBy(world: World, host: string): World {
   const role = (row: FrontendRow) =>
     row.host === host ? ('LEADER' as const) : row.role === 'LEADER' ? ('FOLLOWER' as const) : row.role;

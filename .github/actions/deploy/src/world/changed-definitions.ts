@@ -43,7 +43,7 @@ export function changedDefinitions(
 
 const keysOf = (value: unknown): Keys => (typeof value === 'object' && value !== null ? (value as Keys) : {});
 
-/** Somebody may have spoiled the file on the machine. Then its services are unknown. */
+/** The file on the machine may be damaged. Its services are then unknown. */
 function servicesIn(compose: string): Keys {
   try {
     const document = parseDocument(compose);
@@ -53,10 +53,10 @@ function servicesIn(compose: string): Keys {
   }
 }
 
-/** The image and the memory limit have their own words in a plan. */
+/** Leaves out the image and the memory limit, because a plan describes those separately. */
 function valuesOf(service: Keys, env: ReadonlyMap<string, string>): Map<string, string> {
   const { environment, ulimits, command, cpuset, cpu_quota, 'x-memory-nodes': memory_nodes } = service;
-  // A definition that a machine has kept is written as by `docker compose config`, with a mapping.
+  // A definition saved on a machine has the format of `docker compose config`, where this is a mapping.
   const variables = Array.isArray(environment)
     ? environment.map(line => String(line).split(/=(.*)/s))
     : Object.entries(keysOf(environment));

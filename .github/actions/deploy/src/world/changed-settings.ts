@@ -17,7 +17,7 @@ const SHOWN = 3;
 export const changedSettings = (before: string, after: string): string =>
   changedValues(confValues(before, {}), confValues(after, {}));
 
-/** Does the same for a file of a machine. If only some of its lines need a restart, it says which. */
+/** Like `describeSettingChanges`, for a machine's file. If only some lines need a restart, it says which. */
 export function changedInFile(path: string, release: string, before: string, after: string): string {
   const node = path.endsWith('/fe.conf') ? 'fe' : 'be';
   const live = path.endsWith('.conf') ? liveSettings(node, release, { before, after, changing: [] }) : {};
@@ -28,7 +28,7 @@ export function changedInFile(path: string, release: string, before: string, aft
   return free && costly ? `${costly} needs the restart, and ${free} comes with it` : changedSettings(before, after);
 }
 
-/** Does the same for values by their names. */
+/** Names the values that differ between two maps, such as `qe_max_connection 4096 → 4097`; '' if none does. */
 export function changedValues(was: ReadonlyMap<string, string>, is: ReadonlyMap<string, string>): string {
   const names = [...new Set([...was.keys(), ...is.keys()])].filter(name => was.get(name) !== is.get(name));
   const more = names.length > SHOWN ? ` and ${names.length - SHOWN} more settings` : '';

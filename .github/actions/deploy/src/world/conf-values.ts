@@ -16,14 +16,14 @@ export function heapMib(conf: ReadonlyMap<string, string>): number {
 /** Returns a value as a conf file has it: StarRocks shows a list as `[a, b]`. */
 export const asWritten = (shown: string): string => shown.replace(/^\[(.*)\]$/, '$1').replaceAll(', ', ',');
 
-/** Returns what a value means for a setting that is true or false; undefined if it is no such value. */
+/** Reads the value of a boolean setting; undefined if the text is no boolean. */
 export const truthOf = (value: string): boolean | undefined =>
   /^[01]$/.test(value) ? value === '1' : truthWord(value);
 
 const WHOLE = /^[+-]?\d+$/;
 const FRACTION = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 
-/** Whether StarRocks shows this for a value that was written so: `true` for 1, 80 for 080, 5.0E-5 for 0.00005. */
+/** Whether StarRocks shows the written value as `shown`: `true` for 1, 80 for 080, 5.0E-5 for 0.00005. */
 export function isShownAs(shown: string, written: string): boolean {
   if (shown === 'true' || shown === 'false') return String(truthOf(written)) === shown;
   if (WHOLE.test(shown) && WHOLE.test(written)) return BigInt(shown) === BigInt(written);
@@ -62,7 +62,7 @@ const filledIn = (settings: readonly Setting[], env: Variables): Map<string, str
 /** A no-break space or a byte order mark is part of the key for StarRocks, which then ignores the line. */
 const ASSIGNMENT = /^[ \t\f]*([A-Za-z_][\w.]*)[ \t\f]*=[ \t\f]*(.*?)[ \t\f\r]*$/;
 
-/** Java takes `=`, `:` or a blank behind the key. All settings have a `_`, which tells them from a stray sentence. */
+/** Java accepts `=`, `:` or a blank after the key. Every setting has a `_`, which tells it from a stray sentence. */
 const PROPERTY = /^(?:([A-Za-z_][\w.]*)[ \t\f]*=|([a-z][a-z0-9]*_\w*)(?:[ \t\f]*:|[ \t\f]))[ \t\f]*(.*?)[ \t\f]*$/;
 
 const assignments = (text: string): Setting[] =>
@@ -71,7 +71,7 @@ const assignments = (text: string): Setting[] =>
     return name === undefined ? [] : [[name, value]];
   });
 
-/** A comment, which never goes on, or a line with those that a backslash joins to it. */
+/** Matches a comment, which cannot be continued, or a line with all its backslash continuations. */
 const LOGICAL_LINE = /[#!].*|(?:[^\s\\]|[^\S \t\f\n]|\\[\s\S]?)(?:[^\n\\]|\\[\s\S]?)*/g;
 
 const ESCAPES: Variables = { t: '\t', n: '\n', r: '\r', f: '\f' };

@@ -10,7 +10,7 @@ export interface DataMove {
   readonly to: string;
 }
 
-/** The folders whose loss would cost something: a compute node has only a cache. */
+/** Returns the metadata and storage folders of a service; [] for a compute node, which has only a cache. */
 export const dataOf = (service: FeService | BeService) =>
   computes(service) ? [] : service.folders.filter(({ use }) => use === 'meta' || use === 'storage');
 
@@ -18,8 +18,8 @@ const mountsOf = (service: FeService | BeService, machine: HostWorld) =>
   machine.containers.find(one => one.service === service.name)?.mounts;
 
 /**
- * Returns the data folders of which the container mounts others than cluster.yaml names. If the container is gone, the
- * copies that are begun say from where the data was to move.
+ * Returns a move for each data folder that the container mounts from another path than cluster.yaml names. If the
+ * container is gone, the started copies show where the data came from.
  */
 export function movesOf(service: FeService | BeService, machine: HostWorld | null): readonly DataMove[] {
   if (machine === null) return [];
@@ -39,7 +39,7 @@ export function broughtFolders({ service, machine }: Pick<Node, 'service' | 'mac
   );
 }
 
-/** Returns the copies that the container mounts, and whose old folders still have their names. */
+/** Returns the copies that the container already mounts, and whose old folders have not been renamed yet. */
 export function arrivedCopies(service: FeService | BeService, machine: HostWorld | null): readonly DataCopy[] {
   const mounts = machine === null ? undefined : mountsOf(service, machine);
   if (machine?.copies === undefined || mounts === undefined) return [];
@@ -48,7 +48,7 @@ export function arrivedCopies(service: FeService | BeService, machine: HostWorld
   );
 }
 
-/** Whether the BE has so much to copy that it must run meanwhile. The metadata of an FE is small. */
+/** Whether the BE has so much left to copy that it must keep running meanwhile. An FE's metadata is always small. */
 export const awaitsCopy = ({ service, machine }: Pick<Node, 'service' | 'machine'>): boolean =>
   service.kind === 'be' &&
   machine !== null &&

@@ -30,7 +30,7 @@ interface Nodes {
 /** Returns null if the gate holds, and otherwise the reason why it does not, as one clause. */
 type Check<Fields> = (v: View, gate: Fields) => string | null;
 
-/** Only for the type checker, which takes the fields of each kind from it. */
+/** Returns its argument. It only lets the type checker infer the fields of each kind of gate. */
 const gate = <Fields>(check: Check<Fields>) => check;
 
 /** Conditions that must hold in the live cluster right before a step. */
@@ -48,7 +48,7 @@ const gates = {
   }),
   /** The replicas and location labels allow these BEs to be down together. */
   'replicas-without': gate<Nodes>(replicasWithout),
-  /** The same for BEs that have lost data. Unhealthy tablets do not count, because these BEs cause them. */
+  /** Like `replicas-without`, for BEs that have lost data. It ignores unhealthy tablets, which these BEs cause. */
   'others-stand-in': gate<Nodes>(othersStandIn),
   /** Enough other compute nodes are up for the queries. */
   'compute-without': gate<Nodes>(computeWithout),
@@ -72,7 +72,7 @@ const gates = {
       ? null
       : `${key} is registered, or no leader answers`,
   ),
-  /** The machine of a dead BE has this address now, and has its data. */
+  /** A dead BE's machine now has this node's address, and still has the BE's data. */
   'came-here': gate<OneNode>((v, { node: key }) =>
     movedBackends(v).some(({ node }) => node.key === key) ? null : `${key} is alive at its old address, or has no data`,
   ),
@@ -193,7 +193,7 @@ function othersStandIn(v: View, { nodes: keys }: Nodes): string | null {
   return null;
 }
 
-/** Names the other nodes that run, and count as down all the same: `; 10.0.0.1/starrocks-be is on the blacklist of 10.0.0.2`. */
+/** Names the other nodes that run but count as down: `; 10.0.0.1/starrocks-be is on the blacklist of 10.0.0.2`. */
 const blacklistClauses = (v: View, keys: readonly string[]): string =>
   blacklistedBackends(v)
     .filter(node => !keys.includes(node.key) && up(node, v.memory))
@@ -312,7 +312,7 @@ function replacedElsewhere(v: View, { node: key }: OneNode): string | null {
   return tooFew(takers(v, [key]), v.desired.default_replication_num);
 }
 
-/** Says which empty folders of the BE may only lack their disks; null if none. */
+/** Names the BE's empty folders whose disks are in /etc/fstab but not mounted; null if there are none. */
 export function notMounted(node: BeNode): string | null {
   const unmounted = node.machine?.be[node.service.name]?.lost?.filter(folder => folder.unmounted) ?? [];
   if (unmounted.length === 0) return null;

@@ -20,7 +20,7 @@ export function handOver(v: View, node: FeNode): readonly Operation[] {
   return next === undefined ? [] : [statementOn(next, 'transferLeader')];
 }
 
-/** The node that runs now decides, not the declared one. Its row may be older than its container, so both must agree. */
+/** Checks the running release, not the declared one. The row may be older than the container, so both must agree. */
 export function runsAtLeast(node: Node, lowest: string): boolean {
   const { told, tagged } = releasesShown(node);
   const releases = [told, tagged].filter(release => release !== null);

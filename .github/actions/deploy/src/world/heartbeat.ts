@@ -47,12 +47,16 @@ export const heardSince = (
   milliseconds(last_heartbeat) - skews.leader - (Date.parse(started) - skews.node) > DOUBT_MS;
 
 /**
- * Whether the leader has not heard yet that this container has started again. Both times are by the clock of the node.
+ * Whether the container has started again, and the leader's row does not show that yet. Both times are by the node's
+ * clock.
  * @param started ISO 8601
- * @param shown the start that the row shows, without parts of a second
+ * @param shown the start time in the row, in whole seconds
  */
 export const isNews = (started: string, shown: string | null): boolean =>
   shown !== null && Date.parse(started) - milliseconds(shown) > 1000;
 
-/** Reads a time of a row. NaN for NULL and for the model's time `now`, so that no comparison calls it older than another. */
+/**
+ * Parses a row's time into milliseconds. Returns NaN for NULL and for the model's time `now`, so that they never
+ * compare as older.
+ */
 export const milliseconds = (time: string): number => Date.parse(`${time.replace(' ', 'T')}Z`);

@@ -14,10 +14,10 @@ import { containerAt, type LiveChange, nodeKey, type World } from './world.ts';
 export type Texts = (address: string, path: string) => string | undefined;
 
 /**
- * Returns what running nodes can take over without a restart, by node key. A node that differs in anything else is missing:
- * it restarts, and has the new settings then.
- * @param of.now texts that the nodes have started with, or have taken over since
- * @param of.known digests that earlier releases gave
+ * Returns the settings that running nodes can take without a restart, by node key. A node that also differs in anything
+ * else is left out: it restarts, and gets the new settings that way.
+ * @param of.now reads the files that the nodes started with, or have taken live since
+ * @param of.known digests that earlier releases of this program computed
  */
 export function liveChanges(
   desired: ClusterJson,
@@ -43,7 +43,7 @@ export function liveChanges(
         const all = textsInFolder(host, name, new Map([...texts, [path, text]]), shared);
         return standsFor(one, all, version, known.get(`${host.address} ${name}`) ?? []);
       };
-      // With the old values of these settings, nothing differs from what the container has.
+      // The change is live only if putting the old values back gives exactly the container's digest.
       if (isOf(digest, after) && isOf(from, withOld(after, before, names)))
         found[key] = { from, to: digest, path, settings };
     }
@@ -59,7 +59,10 @@ export function liveChanges(
 export const confPath = ({ files }: CompiledHost, name: string): string =>
   files.find(({ path, service }) => service === name && /^conf\/.*\.conf$/.test(path))?.path ?? '';
 
-/** Returns whether every FE is to have a value. StarRocks sets it on all at once, so one that is to keep another rules that out. */
+/**
+ * Returns a test of whether cluster.yaml gives a setting this value on every FE. StarRocks sets a value on all FEs at
+ * once, so a single FE that must keep another value rules a live change out.
+ */
 export function isForAllFrontends(
   { hosts, version }: ClusterJson,
   wanted: Texts,
@@ -118,7 +121,7 @@ function shownAs(node: Node, name: string, written: string | undefined, release:
   return PLAIN.test(shown) && (kind === undefined || FORMS[kind].test(shown)) ? shown : null;
 }
 
-/** Returns the text with the lines that these settings had in the old one. They are from cluster.yaml in both. */
+/** Returns `text` with the lines of these settings taken from `old`. In both, the lines come from cluster.yaml. */
 function withOld(text: string, old: string, names: ReadonlySet<string>): string {
   const isOne = (line: string): boolean => names.has(/^\s*([\w.]+)\s*=/.exec(line)?.[1] ?? '');
   const [above = '', below = ''] = text.split(`\n${FROM_CLUSTER_YAML}\n`);

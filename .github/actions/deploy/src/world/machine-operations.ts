@@ -8,19 +8,21 @@ import { memoize } from './memoize.ts';
 import { containersOf, leftBehind, servicesOf } from './place.ts';
 import { type BeData, type Container, type DataCopy, type HostWorld, nodeKey, type Switches } from './world.ts';
 
-/** One kind of operation on a machine. `Fields`: what an operation of this kind says besides its kind and its host. */
+/** One kind of operation on a machine. `Fields` are its properties besides `kind` and `host`. */
 interface MachineOperationKind<Fields> {
-  /** Names it after "in the middle of" and before "failed on". If it has a service, that name follows. */
+  /**
+   * A phrase such as `starting`, for "in the middle of …" and "… failed on". The service's name, if any, follows it.
+   */
   readonly text: string;
-  /** Returns the machine after it. */
+  /** Returns the machine after the operation. */
   readonly after: (machine: HostWorld, operation: Fields & OnHost, desired: ClusterJson) => HostWorld;
-  /** Returns what a broken connection can leave besides the machine before and after it. */
+  /** Returns the intermediate states in which a broken connection can leave the machine. */
   readonly between?: (machine: HostWorld, operation: Fields & OnHost, desired: ClusterJson) => readonly HostWorld[];
-  /** It stops its service (copyMetadata: the FE), even if only for a moment. */
+  /** The operation stops its service (copyMetadata: the FE), even if only for a moment. */
   readonly stops?: true;
-  /** Must hold right before it, whatever the reason for it is. */
+  /** Returns the gate that must hold right before the operation, in whichever step it occurs. */
   readonly gate?: (operation: Fields & OnHost) => Gate;
-  /** Absent: it may be repeated, because it looks at the machine before it acts. */
+  /** Absent if the operation may be repeated, because it checks the machine before it acts. */
   readonly repeatable?: false;
 }
 
@@ -38,7 +40,7 @@ interface OnContainer extends OnService {
 }
 
 interface OnProcess extends OnContainer {
-  /** When it started. The host refuses a later one. */
+  /** Start time of the observed process. The host refuses if the process has started again since. */
   readonly started_at: string;
 }
 
@@ -47,12 +49,12 @@ interface Stops {
   readonly graceful?: true;
 }
 
-/** Only for the type checker, which takes the fields of each kind from it. */
+/** Returns its argument. It only lets the type checker infer the fields of each kind of operation. */
 const kind = <Fields = unknown>(one: MachineOperationKind<Fields>) => one;
 
 /**
- * Everything that a run can do to a machine. None of it deletes a data or metadata folder. machine/requests.ts has the
- * arguments of each kind, and machine/files.sh or machine/containers.sh a function that carries it out.
+ * Everything that a run can do to a machine. None of it deletes a data or metadata folder. `machine/` has the arguments
+ * of each kind, and in files.sh or containers.sh a function that carries it out.
  */
 export const machineOperations = {
   /** Upload the host's compiled folder beside the running files. No file moves into place yet. */
@@ -190,8 +192,8 @@ export const machineOperations = {
     between: (machine, operation, desired) => [withFiles(machine, operation, desired)],
   }),
   /**
-   * Record which settings of the running process change next. If no `settle` follows, a later run sets them again, to what
-   * cluster.yaml then says.
+   * Record which settings of the running process are about to change. If no `settle` follows, a later run sets them
+   * again, to the values that cluster.yaml has then.
    */
   announce: kind<OnProcess & { readonly settings: readonly string[] }>({
     text: 'noting the changing settings of',
@@ -212,7 +214,7 @@ export const machineOperations = {
     between: (machine, operation, desired) =>
       operation.expects === operation.digest ? [] : [withPaths(machine, operation, desired, [operation.path])],
   }),
-  /** Record that this container does not take over what the digest stands for, so that the next run restarts it. */
+  /** Record that this container cannot take the definition with this digest live, so that the next run restarts it. */
   decline: kind<OnContainer & { readonly digest: string }>({
     text: 'saving that a restart is needed for',
     after: (machine, { service, digest }) => withContainer(machine, service, { declines: digest }),
@@ -286,7 +288,7 @@ export const machineOperations = {
     after: (machine, { service, folders }) => withCopies(stopped(machine, service), folders, 'whole'),
     between: (machine, { service, folders }) => [withCopies(stopped(machine, service), folders, 'begun')],
   }),
-  /** Give the old folders other names, beside their old ones. The node must work with the copies. */
+  /** Rename the old data folders in place. The node must already work with the copies. */
   leaveData: kind<OnService & { readonly copies: readonly Pick<DataCopy, 'path' | 'aside'>[] }>({
     text: 'renaming the old data folders of',
     after: (machine, { copies: left }) => {
@@ -297,11 +299,11 @@ export const machineOperations = {
   }),
   /** Write a small object where the cluster is to keep its data, from this machine, and delete it. */
   tryVolume: kind({ text: 'writing to the object storage', after: machine => machine }),
-  /** Save the machine's boot id, by which everybody sees when it has rebooted. */
+  /** Save the machine's boot id, so that any run can see when the machine has rebooted. */
   planReboot: kind({ text: 'planning the reboot', after: machine => ({ ...machine, reboot: 'due' }) }),
   /** Wait until no program there forbids a reboot, as apt and dnf do while they work. */
   awaitInhibitors: kind({ text: 'waiting for programs that forbid a reboot', after: machine => machine }),
-  /** Run a command that a person has typed, as it is. It may change everything there, and restart Docker. */
+  /** Run a command that a person has typed, unchanged. It may change anything on the machine, and restart Docker. */
   runCommand: kind<{ readonly command: string }>({
     text: 'running your command',
     repeatable: false,
@@ -313,7 +315,7 @@ export const machineOperations = {
     after: machine => ({ ...machine, reboot: 'back' }),
     between: (machine, { services }) => [services.reduce(restarted, machine)],
   }),
-  /** Save on the machine that its reboot is over, so that the run that finishes this one leaves it alone. */
+  /** Record on the machine that its reboot is over, so that a run that resumes this one does not reboot it again. */
   endReboot: kind({ text: 'saving the end of the reboot', after: machine => ({ ...machine, reboot: 'done' }) }),
 };
 
@@ -355,7 +357,7 @@ function withPaths(machine: HostWorld, { host }: OnHost, desired: ClusterJson, p
   return { ...machine, files: { ...machine.files, ...sums(moved) } };
 }
 
-/** The copies may keep the number of tablets that an earlier operation has saved. */
+/** Without `tablets`, a copy keeps the tablet count that an earlier operation has saved. */
 function withCopies(
   machine: HostWorld,
   folders: readonly DataMove[],

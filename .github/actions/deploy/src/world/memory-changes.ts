@@ -14,7 +14,7 @@ interface Sources {
   readonly now: (address: string, path: string) => string | undefined;
   /** Returns the limit of the container that runs, in bytes; 0 for none. */
   readonly limitNow: (address: string, service: Service) => number;
-  /** Digests that earlier releases gave. */
+  /** Digests that earlier releases of this program computed. */
   readonly known: KnownDigests;
 }
 
@@ -31,7 +31,10 @@ export const limitIn = (env: string | undefined, service: Service): number =>
 const shareIn = (env: string | undefined): string | undefined =>
   /^(?:FE_HEAP_MIB|BE_MEM_LIMIT)=.*$/m.exec(env ?? '')?.[0];
 
-/** Returns the nodes whose share of memory changes, by node key. It does whenever another node of their machine comes or goes. */
+/**
+ * Returns the nodes whose share of memory changes, by node key. That happens whenever their machine gains or loses a
+ * node.
+ */
 export function memoryChanges(
   { hosts, version }: ClusterJson,
   { wanted, now, limitNow, known }: Sources,

@@ -55,7 +55,10 @@ export const movedNodes = memoize((v: View): readonly MovedNode[] => {
   });
 });
 
-/** Whether the leader still hears it there: then the machine has both addresses, or another one has its data too. */
+/**
+ * Whether the leader still gets heartbeats for this row. For a moved node this means that the machine has both
+ * addresses, or that another machine has its data too.
+ */
 export function isHeard({ rows }: View, row: FrontendRow | BackendRow): boolean {
   const all = 'edit_log_port' in row ? rows?.frontends : rows?.backends;
   return row.alive && !isUnheard(row, newestHeartbeat(all ?? []));
@@ -63,7 +66,7 @@ export function isHeard({ rows }: View, row: FrontendRow | BackendRow): boolean 
 
 export interface MovedBackend {
   readonly node: BeNode;
-  /** The address by which StarRocks has it; the declared one if an earlier run was cut off. */
+  /** The address in StarRocks' row; the declared address if an earlier run was interrupted. */
   readonly from: string;
 }
 
@@ -72,7 +75,7 @@ export const movedBackends = memoize((v: View): readonly MovedBackend[] => {
   const found = movedNodes(v).flatMap(({ node, row }) =>
     !isFrontend(node) && reachable(node) && keepsData(v, node) && !isHeard(v, row) ? [{ node, from: row.host }] : [],
   );
-  // A run was killed between the two statements that this takes.
+  // A run was killed between the two statements that change the address.
   const halfway = v.backends.flatMap(node =>
     reachable(node) && node.row?.registered?.startsWith(MAPPED) === true ? [{ node, from: node.host.address }] : [],
   );
@@ -82,7 +85,7 @@ export const movedBackends = memoize((v: View): readonly MovedBackend[] => {
   ];
 });
 
-/** BEs that stay behind at an old address. StarRocks would take any of them for the one that it is told about. */
+/** Returns the BEs that stay at an old address. StarRocks could mistake any of them for the BE that moves. */
 export const staysBehind = (v: View, from: string): readonly BackendRow[] =>
   at(v, from).filter(row => movedNodes(v).every(one => one.row !== row || !reachable(one.node)));
 
@@ -90,8 +93,8 @@ const at = ({ rows }: View, host: string): readonly BackendRow[] =>
   rows?.backends.filter(row => row.host === host && row.computes !== true) ?? [];
 
 /**
- * Returns rows of dead BEs that may be this one: it has data of this cluster and no row, its files do not tell which address
- * it had, and nobody can look at their machines.
+ * Returns the rows of dead BEs on unreached machines that may belong to this node. Only for a node that has data of
+ * this cluster but no row, and whose files do not show its former address.
  */
 export function mayBeOneOf(v: View, node: BeNode): readonly BackendRow[] {
   const data = node.machine?.be[node.service.name];
@@ -111,6 +114,6 @@ export function mayBeOneOf(v: View, node: BeNode): readonly BackendRow[] {
   );
 }
 
-/** Compute nodes and clusters on object storage have nothing to lose, and StarRocks changes no address there. */
+/** False for compute nodes and on object storage: they have no data to lose, and StarRocks changes no address there. */
 export const keepsData = (v: View, node: BeNode): boolean =>
   !computing(node) && v.desired.shared_data === undefined && fitsCluster(v, node);

@@ -2,7 +2,7 @@ import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { KEEPALIVED, placesOf } from './place.ts';
 import { type HostWorld, machinesOf, type World } from './world.ts';
 
-/** Where all clients connect; null if the cluster has no address that moves. */
+/** Returns the address, managed by keepalived, to which all clients connect; null if the cluster has none. */
 export function movingAddress(
   hosts: readonly CompiledHost[],
 ): { readonly address: string; readonly port: number } | null {
@@ -22,8 +22,8 @@ export const runsKeepalived = ({ containers }: HostWorld): boolean =>
   containers.some(({ service, state }) => service === KEEPALIVED && state === 'running');
 
 /**
- * Whether this machine has the address, or hears from a peer that has it. Nobody connects there otherwise: a stranger would
- * get the password.
+ * Whether this machine has the virtual IP, or hears from a peer that has it. Otherwise a run must not connect to that
+ * address, because an unknown machine would get the password.
  */
 export const isOurs = (address: string, machine: HostWorld): boolean =>
   runsKeepalived(machine) && machine.keepalived?.address === address && machine.keepalived.ready;

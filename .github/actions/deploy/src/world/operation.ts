@@ -24,7 +24,7 @@ export const statementOn = (node: Pick<Place, 'host' | 'service'>, kind: PlainKi
   statement: { kind, ...identityOf(node) },
 });
 
-/** Names it after "in the middle of": `starting starrocks-be`, `adding the follower 10.0.0.3`. */
+/** Returns a phrase such as `starting starrocks-be` or `adding the follower 10.0.0.3`, for "in the middle of …". */
 export function operationText(operation: Operation): string {
   const [{ text }, about] =
     operation.kind === 'sql'
@@ -33,20 +33,20 @@ export function operationText(operation: Operation): string {
   return `${text} ${'service' in about ? about.service : 'port' in about ? about.host : ''}`.trimEnd();
 }
 
-/** Returns the conditions that must hold right before these operations, whatever the reason for them is. */
+/** Returns the gates that must hold right before these operations, in whichever step they occur. */
 export const gatesOf = (operations: readonly Operation[]): readonly Gate[] =>
   operations.flatMap(operation => {
     const gate = operation.kind === 'sql' ? undefined : machineOperationKind(operation).gate?.(operation);
     return gate ?? [];
   });
 
-/** Whether a later run may repeat it after a broken connection, without harm. */
+/** Whether a later run can safely repeat the operation after a broken connection. */
 export const isRepeatable = (operation: Operation): boolean =>
   operation.kind === 'sql' || machineOperationKind(operation).repeatable !== false;
 
 type Stopping = Extract<Operation, { readonly graceful?: true }>;
 
-/** Whether it stops a service, even if only for a moment. */
+/** Whether the operation stops a service, even if only for a moment. */
 export const stops = (operation: Operation): operation is Stopping =>
   operation.kind !== 'sql' && machineOperationKind(operation).stops === true;
 
@@ -73,7 +73,7 @@ export function afterOperation(operation: Operation, desired: ClusterJson, world
   return { ...changed, switches, ...(changed.blacklists !== undefined && { blacklists }) };
 }
 
-/** Returns the world after all operations and the reaction of the cluster. The memory grows as that of a live run. */
+/** Returns the world after all operations and the cluster's reaction. Updates `memory` as a live run would. */
 export function afterOperations(
   operations: readonly Operation[],
   desired: ClusterJson,
@@ -114,7 +114,10 @@ export function outcomes(operation: Operation, desired: ClusterJson, world: Worl
   return { done, cutOff: [world, ...worlds] };
 }
 
-/** Adds what the world does not show after this operation. `world`: right before it. */
+/**
+ * Records in the run's memory the effects of the operation that the world does not show.
+ * @param world right before the operation
+ */
 export function rememberOperation(memory: GrowingMemory, operation: Operation, world: World): void {
   const { rebooting = [] } = memory;
   // Rows of the model have no older start time to compare with.

@@ -28,10 +28,10 @@ export type ByHost<T> = ReadonlyMap<string, readonly T[]>;
 export const servicesOf = ({ fe, be }: CompiledHost): readonly (FeService | BeService)[] =>
   fe === null ? be : [fe, ...be];
 
-/** The machine carries no node: at most, it has tools, without which the cluster works. */
+/** Whether the host has no FE and no BE. It may still run tools, which the cluster does not need. */
 export const isIdle = (host: CompiledHost): boolean => servicesOf(host).length === 0;
 
-/** The services with the tools, which are no nodes of the cluster. */
+/** Returns the nodes of a host and its tools. */
 export const containersOf = (host: CompiledHost): readonly (FeService | BeService | ToolService)[] => [
   ...servicesOf(host),
   ...(host.tools ?? []),
@@ -41,7 +41,7 @@ const TOOLS: ReadonlySet<string> = new Set(toolKinds.map(toolName));
 
 export const isTool = (service: string): service is ToolName => TOOLS.has(service);
 
-/** Whether clients reach the cluster through it. All other tools watch the cluster. */
+/** Whether clients reach the cluster through this service. All other tools monitor the cluster. */
 export const isProxy = (service: string): boolean => service === 'starrocks-haproxy' || service === KEEPALIVED;
 
 export const KEEPALIVED = toolName('keepalived');
@@ -65,13 +65,13 @@ export const identityOf = ({ host, service }: Pick<Place, 'host' | 'service'>) =
   port: service.kind === 'fe' ? service.ports.edit_log_port : service.ports.heartbeat_service_port,
 });
 
-/** The same as `placeOf` writes it for a row. */
+/** Returns `address:port` of a declared node, in the form that `rowEndpoint` has for a row. */
 export function declaredPlace(node: Pick<Place, 'host' | 'service'>): string {
   const { host, port } = identityOf(node);
   return hostPort(host, port);
 }
 
-/** The ports that the row of a BE shows besides its identity, each with the declared one. */
+/** Returns the name, the declared number and the number in the row for each port of a BE but its heartbeat port. */
 export const shownPorts = ({ ports }: BeService, row: BackendRow) =>
   [
     ['be_port', ports.be_port, row.be_port],
@@ -109,7 +109,7 @@ export const placesOf = memoize((hosts: readonly CompiledHost[]): Places => {
   };
 });
 
-/** The BE that the row is about; undefined if the places do not name it. */
+/** Returns the declared BE that the row belongs to; undefined if there is none. */
 export const backendAt = ({ backendsOf }: Places, row: BackendRow): Place<BeService> | undefined =>
   backendsOf.get(row.host)?.find(place => place.service.ports.heartbeat_service_port === row.heartbeat_port);
 

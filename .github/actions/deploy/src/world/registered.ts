@@ -4,14 +4,14 @@ import { backendAt, computes, placesOf } from './place.ts';
 import { placeOf } from './row.ts';
 import { type BackendRow, type ClusterRows, isAt, MAPPED } from './world.ts';
 
-/** Returns the address of a machine, as one of the cluster's own machines looks it up; undefined if that is unknown. */
+/** Returns the IP of an address or host name, as a machine of the cluster resolves it; undefined if unknown. */
 export const numberOf = ({ names = {} }: Pick<ClusterRows, 'names'>, address: string): string | undefined =>
   isName(address) ? names[address] : address.replace(MAPPED, '');
 
 /**
- * Gives the rows of BEs the addresses that cluster.yaml has for their machines. StarRocks lets people call a running BE by
- * another name of its machine, and it stays the same BE with the same data. An FE does not: it starts only in the mode in
- * which it is registered.
+ * Rewrites the rows of BEs to the addresses that cluster.yaml has for their machines. StarRocks lets people register a
+ * running BE under another name of its machine, and it stays the same BE with the same data. That is not true of an FE,
+ * which starts only in the mode (IP or FQDN) in which it is registered.
  */
 export function asDeclared(rows: ClusterRows, hosts: readonly CompiledHost[]): ClusterRows {
   const places = placesOf(hosts);

@@ -15,20 +15,20 @@ import {
 import type { BackendRow, FrontendRow } from './world.ts';
 
 /**
- * A row with a host name where cluster.yaml has an address: StarRocks' page on host names lets people rename the nodes of
- * a running cluster.
+ * A row with a host name where cluster.yaml has an address. StarRocks' documentation of host names lets people rename
+ * the nodes of a running cluster.
  */
 export interface Renamed {
   readonly row: FrontendRow | BackendRow;
-  /** The declared nodes that it may be: one if its name resolves, or if no other node has no row. */
+  /** The declared nodes that the row may belong to: just one if its name resolves, or if only one node lacks a row. */
   readonly nodes: readonly Node[];
-  /** Whether only another row can give the node its address back: its own row then has to go first. */
+  /** Whether the row cannot be renamed, so that it must be dropped before the node can register by its address. */
   readonly isReplaced: boolean;
   readonly message: string;
   readonly hint: string;
 }
 
-/** Returns the rows that declared nodes have under a name. */
+/** Returns the rows of declared nodes that are registered under a host name. */
 export const renamed = memoize((v: View): readonly Renamed[] => {
   const { rows } = v;
   if (rows === null) return [];
@@ -58,20 +58,22 @@ export const renamed = memoize((v: View): readonly Renamed[] => {
   });
 });
 
-/** Only where names are in use, two texts can mean one machine. */
+/** Two different addresses can mean the same machine only where host names are in use. */
 const isNamedOtherwise = ({ desired }: View, { host }: FrontendRow | BackendRow): boolean =>
   isName(host) || isName(desired.master_host);
 
 type Claim = Pick<Renamed, 'row' | 'nodes'>;
 
-/** The machine that a row is about, as cluster.yaml calls it, or as the row does. */
+/** Returns the address of the row's machine: the one in cluster.yaml if exactly one node fits, else the row's own. */
 export const machineOf = ({ row, nodes: [first, ...more] }: Claim): string =>
   first === undefined || more.length > 0 ? row.host : first.host.address;
 
 /** The leader may not reach a node by its name, though it runs. */
 const lives = ({ row, nodes }: Claim): boolean => row.alive || nodes.some(node => node.answers === true);
 
-/** The leader's machine knows the name, because the leader calls the node by it. Otherwise the machines tell. */
+/**
+ * Compares the IPs where the name resolves, as it does on the leader's machine. Otherwise judges by the node's machine.
+ */
 function mayBe(v: View, node: FeNode | BeNode, row: FrontendRow | BackendRow): boolean {
   if (node.row !== null) return false;
   const address = numberOf(v.rows ?? {}, row.host);
@@ -101,7 +103,7 @@ function textOf(v: View, claim: Claim, isCertain: boolean): Pick<Renamed, 'messa
   };
 }
 
-/** A running BE takes its address back at once, and an FE only while it is stopped. */
+/** Says how to give the node its address back. A BE can be renamed while it runs, an FE only while it is stopped. */
 function wayBack(v: View, claim: Claim, address: string): string {
   const { row, nodes } = claim;
   const isFrontend = 'edit_log_port' in row;

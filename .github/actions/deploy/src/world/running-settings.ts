@@ -43,7 +43,7 @@ export function settingDrift(
 ): NonNullable<World['setting_drift']> {
   const v = lookAt(desired, world);
   const isForAll = isForAllFrontends(desired, texts.wanted);
-  // A release change sets these for its duration.
+  // While the release changes, a deploy overrides these settings on purpose.
   const isHeld = v.frontends.some(({ machine }) => machine?.fe.state.switches != null || machine?.fe.state.reads_newer);
   const held: readonly string[] = isHeld ? SWITCHES : [];
   const found = [...v.frontends, ...v.backends].flatMap((node): [string, Known<readonly SettingDrift[]>][] => {

@@ -23,7 +23,7 @@ export function withoutEndedProcesses(world: World, hasEnded: (key: string) => b
   return left.length === all.length ? world : { ...world, setting_drift: Object.fromEntries(left) };
 }
 
-/** Whether the container of a node has stopped or started between two looks at its machine. */
+/** Whether the node's container has stopped or restarted between two observations of its machine. */
 export function hasEndedBetween(before: World['hosts'], after: World['hosts'], key: string): boolean {
   const [was, is] = [containerAt(before, key), containerAt(after, key)];
   return is?.state !== 'running' || is.started_at !== was?.started_at;

@@ -10,11 +10,11 @@ import { isVoter } from './row.ts';
 import type { BackendRow, ClusterRows, Container, FeData, FrontendRow, HostWorld, Machines, World } from './world.ts';
 import { doesAnswer, machinesOf, nodeKey } from './world.ts';
 
-/** The part of the cluster that the person chose, and the task. */
+/** The task of a run, and the part of the cluster that the person has selected for it. */
 export interface Request {
   /** Addresses this run may change, or null for all. */
   readonly hosts: ReadonlySet<string> | null;
-  /** The one service that it may change there, or null for all. */
+  /** The only service that the run may change on these hosts, or null for all. */
   readonly service: ServiceName | null;
   readonly intent: Intent;
   /** Only for `reboot`: a shell command for each machine, before anything stops there. */
@@ -29,25 +29,25 @@ export const choosesHost = ({ hosts }: Request, address: string): boolean => hos
 export const choosesService = ({ service }: Request, name: ServiceName | null): boolean =>
   service === null || service === name;
 
-/** A run remembers this of its own steps, because the cluster's rows look the same during a whole restart. */
+/** The facts that a run remembers about its own steps, because the rows look the same during a whole restart. */
 export interface Memory {
-  /** Rows' times right before this run started the node, by node key. */
+  /** By node key: the start time in the node's row right before this run started the node. */
   readonly started: Readonly<Record<string, { readonly start_time: string | null }>>;
   /** UnhealthyTabletNum before this run's first step. */
   readonly unhealthy_before: number | null;
-  /** Ids of the BEs that were dead or blacklisted then. */
+  /** Ids of the BEs that were dead or blacklisted before this run's first step. */
   readonly dead_before?: ReadonlySet<string>;
-  /** `imagesOf` the worlds in which this run asked for a new image; absent: it has not. */
+  /** The FEs' newest metadata images at the moments when this run asked for a new one; absent if it has not asked. */
   readonly images?: Readonly<Partial<Record<ImageTime, Images>>>;
-  /** Reasons of waits whose limit is over, and keys of tools that failed: the run goes on without them. */
+  /** Reasons of waits that timed out, and keys of tools that failed: the run goes on without them. */
   readonly spared?: readonly string[];
-  /** Machines where this run has run the command before the reboot; absent until it has saved which ones it reboots. */
+  /** Machines on which this run has run the `before` command; absent until the run has saved which ones it reboots. */
   readonly rebooting?: readonly string[];
   /** Values of settings that this run has given to one node first. If that node fails, the run ends. */
   readonly tried?: readonly string[];
 }
 
-/** A memory while its run goes on. */
+/** The memory of a run in progress, which updates it. */
 export interface GrowingMemory extends Memory {
   readonly started: Record<string, { readonly start_time: string | null }>;
   images?: NonNullable<Memory['images']>;
@@ -78,7 +78,7 @@ const lacksDisk = ({ hosts }: World): boolean =>
 /** `before`: before any node changes its release. `after`: after all FEs have gone back to an older release. */
 export type ImageTime = 'before' | 'after';
 
-/** `newestImages` of FEs by address. */
+/** The journal ids of the newest metadata images, by address of the FE. */
 type Images = Readonly<Record<string, readonly number[]>>;
 
 /**
@@ -90,7 +90,7 @@ export const newestImages = ({ image, shared_data, storage_image }: FeData): rea
   ...(shared_data ? [storage_image ?? -1] : []),
 ];
 
-/** Only of FEs that answer: the leader sends a new image to no other. */
+/** Covers only the FEs that answer, because the leader sends a new image to no other. */
 export const imagesOf = (world: World): Images =>
   Object.fromEntries(
     Object.entries(world.hosts).flatMap(([address, machine]) => {
@@ -117,9 +117,9 @@ export interface Node {
   readonly leader: HostWorld | null;
   readonly container: Container | null;
   readonly row: FrontendRow | BackendRow | null;
-  /** true/false: it answers by itself or does not; null: nobody knows. */
+  /** Whether the node answers a direct request; null if that is unknown. */
   readonly answers: boolean | null;
-  /** The leader has not heard of it for a while, though it has heard of others. */
+  /** The leader has missed its recent heartbeats, but not those of other nodes. */
   readonly unheard: boolean;
   readonly selected: boolean;
 }
@@ -134,32 +134,32 @@ export interface BeNode extends Node {
   readonly row: BackendRow | null;
 }
 
-/** The situation with nodes looked up once: every rule reads this. */
+/** The planner's input, with each node joined to its machine, container and row. Every rule reads this. */
 export interface View extends Situation {
   readonly machines: Machines;
   readonly rows: ClusterRows | null;
   readonly frontends: readonly FeNode[];
   readonly backends: readonly BeNode[];
-  /** Those that cluster.yaml no longer names: until their rows and containers are gone. */
+  /** Nodes that cluster.yaml no longer names, until their rows and containers are gone. */
   readonly leavingFrontends: readonly FeNode[];
   readonly leavingBackends: readonly BeNode[];
 }
 
-/** The view of somebody who has changed nothing and only looks. */
+/** Returns the view of the whole cluster for a reader that has changed nothing. */
 export const lookAt = (desired: ClusterJson, world: World): View =>
   view({ desired, world, request: convergeAll, memory: UNTOUCHED });
 
 export const UNTOUCHED: Memory = { started: {}, unhealthy_before: null };
 
-/** Declared and leaving: whoever may vote. */
+/** Returns the declared FEs and the leaving ones, which may still vote. */
 export const members = (v: View): readonly FeNode[] => [...v.frontends, ...v.leavingFrontends];
 
-/** Declared and leaving: whoever may hold replicas. */
+/** Returns the declared BEs and the leaving ones, which may still hold replicas. */
 export const holders = (v: View): readonly BeNode[] => [...v.backends, ...v.leavingBackends];
 
 export const isFrontend = (node: FeNode | BeNode): node is FeNode => node.service.kind === 'fe';
 
-/** A declared machine with its answer. */
+/** A declared host, and the observation of its machine. */
 export interface Reached {
   readonly host: CompiledHost;
   readonly machine: HostWorld;
@@ -232,8 +232,8 @@ export function view(situation: Situation): View {
 }
 
 /**
- * UnhealthyTabletNum before this run touched anything; null if unknown. None are accepted once a BE is back that was dead
- * or blacklisted then: it misses replicas until they are copied, and the others are needed meanwhile.
+ * Returns UnhealthyTabletNum from before this run's first step; null if unknown. Returns 0 once a BE is back that was
+ * dead or blacklisted then: it lacks replicas until they are copied, and the other BEs are needed meanwhile.
  */
 export function unhealthyAtStart({ memory, rows, world }: View): number | null {
   const listed = blacklistedIds(world);
@@ -243,8 +243,9 @@ export function unhealthyAtStart({ memory, rows, world }: View): number | null {
 }
 
 /**
- * UnhealthyTabletNum before anything was touched. While the release changes that is what the first of its runs wrote
- * down: one that follows a killed run would take tablets for whole enough that its predecessor has left.
+ * Returns UnhealthyTabletNum from before any change: a restart tolerates that many. During a release change, this is
+ * the number that its first run saved: otherwise a later run would accept the unhealthy tablets that a killed run has
+ * left.
  */
 export const unhealthyBefore = memoize(
   (v: View): number =>
@@ -259,7 +260,7 @@ export const strangeBackends = memoize(({ rows, desired, world }: View): readonl
   return rows?.backends.filter(row => places.every(those => backendAt(those, row) === undefined)) ?? [];
 });
 
-/** Declared BEs that nobody can count on now. The memory of a view must not grow any more once this was asked. */
+/** Returns the declared BEs that are not up. The result is cached, so the view's memory must not change afterwards. */
 export const ailingBackends = memoize((v: View): readonly BeNode[] => v.backends.filter(node => !up(node, v.memory)));
 
 /** BEs and compute nodes that some FE does not use. For its clients, they are down. */
@@ -267,34 +268,34 @@ export const blacklistedBackends = memoize((v: View): readonly BeNode[] =>
   holders(v).filter(node => blacklistings(v.world, node).length > 0),
 );
 
-/** May this run do something to the node now? */
+/** Whether this run may change the node, and its machine has answered. */
 export const reachable = (node: Node): boolean => node.selected && node.machine !== null;
 
-/** Its container runs the desired definition. */
+/** Whether the node's container has the declared definition. */
 export const current = (node: Node): boolean => node.container?.digest === node.service.digest;
 
-/** This run may restart it, and it has to. */
+/** Whether the node's container has an outdated definition, and this run may restart it. */
 export const stale = (node: Node): boolean => reachable(node) && node.container !== null && !current(node);
 
 export const running = (node: Pick<Node, 'container'>): boolean => node.container?.state === 'running';
 
-/** It runs, or Docker starts it again each time that it ends: starting it once more would add nothing. */
+/** Whether the container runs, or Docker restarts it whenever it exits. Starting it again would not help. */
 export const keptRunning = (node: Pick<Node, 'container'>): boolean =>
   running(node) || node.container?.state === 'restarting';
 
-/** Its metadata is that of a founding or a join that nobody has seen end, and it does not answer. */
+/** Whether the FE does not answer, and has the metadata of a founding or join that was never seen to finish. */
 export const unfinished = ({ machine, service, answers }: Node): boolean => {
   const fe = service.kind === 'fe' ? machine?.fe : null;
   return answers !== true && (fe?.meta === 'partial' || (fe?.meta === 'whole' && fe.state.joining));
 };
 
-/** It may be founding or joining right now: its script says when it finds that such a start was cut off. */
+/** Whether the FE may be founding or joining right now. Its start script records it if that was interrupted. */
 export const arriving = (node: Node): boolean =>
   unfinished(node) && keptRunning(node) && node.machine?.fe.state.refused !== true;
 
 /**
- * Nothing of it is working, by its own silence: touching it makes nothing worse. One whose container is healthy is
- * asked at the wrong port, and works.
+ * Whether the node is known not to work, so that touching it makes nothing worse. A silent node with a healthy
+ * container is not down: it works, and was only asked at the wrong port.
  */
 export const down = (node: Node): boolean =>
   node.machine !== null && node.answers !== true && (!running(node) || (node.answers === false && !healthy(node)));
@@ -302,8 +303,8 @@ export const down = (node: Node): boolean =>
 export const healthy = (node: Node): boolean => running(node) && node.container?.health === 'healthy';
 
 /**
- * The leader counts on it and has just heard of it, it answers by itself and has its data, and what is seen is younger than
- * this run's own start of it.
+ * Whether the node works: the leader shows it alive with a recent heartbeat, it answers, and it has its data. If this
+ * run has started the node, the row must also be newer than that start.
  */
 export function up(node: Node, memory: Memory): boolean {
   const { row } = node;
@@ -312,7 +313,7 @@ export function up(node: Node, memory: Memory): boolean {
   if (missesData(node)) return false;
   if ('join' in row && !row.join) return false;
   const before = memory.started[node.key];
-  // It was not alive before: that it is now says enough.
+  // This run has not started the node, or the node was not alive before: being alive now is enough.
   if (before === undefined || before.start_time === null) return true;
   // Alive and Join stay true through a whole restart (seen on a real FE): only a newer start time says that the node is
   // back. It comes with the answer to a heartbeat, and is by the node's clock: the leader's may be behind it.
@@ -320,14 +321,14 @@ export function up(node: Node, memory: Memory): boolean {
   return (start !== null && start > before.start_time) || heardAgain(node, row);
 }
 
-/** A BE whose clock was set back keeps its old start time for as long (ComputeNode.handleHbResponse). */
+/** A BE whose clock was set back keeps its old start time until the clock catches up (ComputeNode.handleHbResponse). */
 const heardAgain = ({ container, machine, leader }: Node, row: FrontendRow | BackendRow): boolean =>
   container !== null &&
   machine !== null &&
   leader !== null &&
   heardSince(row, container.started_at, { node: machine.clock_skew_ms, leader: leader.clock_skew_ms });
 
-/** Returns the storage folders of a BE that had data and are empty now. A new folder is none of them. */
+/** Returns the storage folders of a BE that had data and are empty now. Newly declared folders do not count. */
 export function lostFolders({ machine, service }: Node): readonly string[] {
   const data = machine?.be[service.name];
   if (data?.lost !== undefined) return data.lost.map(({ path }) => path);
@@ -341,13 +342,13 @@ export const missesData = (node: Node): boolean => lostFolders(node).length > 0;
 /** A running BE does not notice an emptied folder: it stays alive, and queries that read there fail (seen on a real BE). */
 export const runsWithoutData = (node: Node): boolean => node.answers === true && missesData(node);
 
-/** Its machine was part of a cluster, and the folder is empty: a disk that is not mounted, or lost data. */
+/** Whether the BE was a member of a cluster and its storage is empty: a disk is not mounted, or the data is lost. */
 export function storageIsLost({ selected, machine, service, answers }: BeNode): boolean {
   const data = machine?.be[service.name];
   return selected && answers !== true && data?.storage === 'empty' && data.member !== null;
 }
 
-/** No deploy has reached it yet: it has neither a container nor data, and never was a member. */
+/** Whether no deploy has reached the node yet: it has neither a container nor data, and never was a member. */
 export function neverRan({ machine, service, container, row }: Node): boolean {
   if (machine === null || container !== null || row !== null) return false;
   if (machine.by_hand.some(one => one.service === service.name)) return false;
@@ -356,14 +357,17 @@ export function neverRan({ machine, service, container, row }: Node): boolean {
   return data === undefined || (data.storage === 'empty' && data.member === null);
 }
 
-/** It holds no tablets, and never will. */
+/** A compute node never holds tablets. */
 export const computing = ({ service }: BeNode): boolean => computes(service);
 
-/** No tablet is missed while it is away. */
+/** Whether this is a compute node or a fully drained BE, so that no tablet suffers while it is down. */
 export const drainedEmpty = (node: BeNode): boolean =>
   computing(node) || (node.row?.system_decommissioned === true && node.row.tablet_num === 0);
 
-/** Some of its storage folders had data and are empty, and others have data still. Its start script refuses to start it. */
+/**
+ * Whether some storage folders of the BE have lost their data, and others have not. Its start script refuses to start
+ * it.
+ */
 export function diskIsLost({ selected, machine, service, answers }: BeNode): boolean {
   const data = machine?.be[service.name];
   return selected && answers !== true && data?.storage === 'partial' && data.lost !== undefined;
@@ -384,7 +388,7 @@ export const fitsCluster = ({ rows }: View, node: Node): boolean =>
 export const roleDiffers = ({ row, service }: Pick<FeNode, 'row' | 'service'>): boolean =>
   row !== null && (row.role === 'OBSERVER') !== (service.role === 'observer');
 
-/** The release that the row of a node tells, and the one in the tag of its image; null where that is unknown. */
+/** Returns the release in the node's row (`told`) and in its image tag (`tagged`); each is null if unknown. */
 export const releasesShown = ({ row, container }: Node) => ({
   told: row?.version == null ? null : releaseOf(row.version),
   tagged: container === null ? null : releaseOfImage(container.image),
@@ -393,7 +397,7 @@ export const releasesShown = ({ row, container }: Node) => ({
 export const startTime = (row: FrontendRow | BackendRow): string | null =>
   'start_time' in row ? row.start_time : row.last_start_time;
 
-/** Found once for each look at a machine: several rules ask, wave after wave. */
+/** Cached for each observation of a machine, because several rules ask in every wave. */
 const staleOf = new WeakMap<HostWorld, { readonly host: CompiledHost; readonly paths: readonly string[] }>();
 
 /** Paths of the host whose bytes differ from the compiled ones. */
@@ -405,7 +409,7 @@ export function staleFiles(host: CompiledHost, machine: HostWorld): readonly str
   return paths;
 }
 
-/** FEs that a machine should know besides itself: members the leader has met. */
+/** Returns the addresses of the other FEs that a machine should know: the followers that have joined. */
 export function peersFor(v: View, address: string): string[] {
   const met = v.rows?.frontends.filter(isVoter) ?? [];
   return met

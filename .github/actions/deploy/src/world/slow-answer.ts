@@ -1,8 +1,8 @@
 import type { Known } from './world.ts';
 
 /**
- * The node gave no answer within the time limit. That does not show that it is down: while a machine is off, living FEs
- * accept no session for 40 s (seen). As every unknown, it never permits a stop.
+ * The node gave no answer within the time limit. That does not prove that it is down: while a machine is off, running
+ * FEs accept no session for 40 s (seen). Like every unknown fact, it never permits a stop.
  */
 type SlowAnswer = Known<never> & { readonly known: false; readonly slow: true };
 

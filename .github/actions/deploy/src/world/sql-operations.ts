@@ -15,13 +15,13 @@ import {
   type Switches,
 } from './world.ts';
 
-/** One kind of statement. `Fields`: what a statement of this kind says besides its kind. */
+/** One kind of statement. `Fields` are its properties besides `kind`. */
 interface StatementKind<Fields> {
-  /** Names it after "in the middle of". If it is about a node, its address follows. */
+  /** A phrase such as `adding the BE`, for "in the middle of …". The node's address, if any, follows it. */
   readonly text: string;
-  /** Returns the world after it. It is asked only while the cluster has a leader. */
+  /** Returns the world after the statement. Called only while the cluster has a leader. */
   readonly after: (world: World, statement: Fields, desired: ClusterJson) => World;
-  /** Returns what a broken connection can leave besides the world before and after it. */
+  /** Returns the intermediate states in which a broken connection can leave the cluster. */
   readonly between?: (world: World, statement: Fields) => readonly World[];
 }
 
@@ -35,12 +35,12 @@ interface OnBlacklists extends AboutNode {
   readonly frontends: readonly string[];
 }
 
-/** Only for the type checker, which takes the fields of each kind from it. */
+/** Returns its argument. It only lets the type checker infer the fields of each kind of statement. */
 const kind = <Fields = unknown>(one: StatementKind<Fields>) => one;
 
 /**
- * Every statement that a plan may hold, besides those of by-sql/table.ts. All may be repeated, because SHOW is asked first.
- * starrocks/statements.ts has the SQL of those about a node, and starrocks/apply-statement.ts carries them out.
+ * Every statement that a plan may hold, besides those of `SQL_ENTRIES_BY_ACTION`. All may be repeated, because a SHOW
+ * checks the state first. `starrocks/` has their SQL and carries them out.
  */
 const sqlOperations = {
   addFollower: kind<AboutNode>({
@@ -60,14 +60,14 @@ const sqlOperations = {
     after: (world, { host, port }) => withBackend(world, newBackend(host, port, 'cn')),
   }),
   /**
-   * The FE must be stopped: a dropped FE that still runs answers from old metadata (seen on a real FE). Only the second of
-   * two followers stops right after it instead.
+   * The FE must be stopped first: a dropped FE that still runs answers from old metadata (seen on a real FE). The only
+   * exception is one of two followers, which stops right after its drop.
    */
   dropFollower: kind<AboutNode>({ text: 'dropping the follower', after: withoutFrontend }),
   dropObserver: kind<AboutNode>({ text: 'dropping the observer', after: withoutFrontend }),
   /** The BE must hold no tablets. */
   dropBackend: kind<AboutNode>({ text: 'dropping the BE', after: withoutBackend }),
-  /** It holds nothing. */
+  /** A compute node holds no tablets, so it needs no drain. */
   dropComputeNode: kind<AboutNode>({ text: 'dropping the compute node', after: withoutBackend }),
   /** The tablets move to the other BEs. A separate `dropBackend` removes the row when none is left. */
   decommissionBackend: kind<AboutNode>({

@@ -64,13 +64,13 @@ export interface Step {
 
 /** A change that a deploy leaves for a later run, with the reason. */
 export interface Postponed extends Problem {
-  /** Something does not work there, so the run fails at its end. Absent if a person decides when the change is made. */
+  /** Something is broken, so the run fails at its end. Absent if the change only waits for a person's decision. */
   readonly broken?: true;
 }
 
 export const asFailure = (problem: Problem): Postponed => ({ ...problem, broken: true });
 
-/** Returns those for which a run fails. */
+/** Returns the postponed changes that make a run fail. */
 export const failures = (waiting: readonly Postponed[] = []): Problem[] =>
   waiting.flatMap(({ broken, ...problem }) => (broken === true ? [problem] : []));
 
@@ -103,7 +103,7 @@ export type Next =
   | {
       readonly kind: 'blocked';
       readonly problems: readonly Postponed[];
-      /** A deploy goes on without it, and names it at its end. */
+      /** A deploy postpones these changes, goes on with the rest, and lists them at its end. */
       readonly optional?: true;
     }
   | { readonly kind: 'done'; readonly waiting?: readonly Postponed[] };

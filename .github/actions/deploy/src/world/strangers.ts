@@ -5,11 +5,11 @@ import { kindOf, placeOf } from './row.ts';
 import { computing, members, type Node, strangeBackends, type View } from './situation.ts';
 import type { BackendRow, FrontendRow, HostWorld, Marker } from './world.ts';
 
-/** The last deploy of another cluster of this program to this machine; null if the machine is free or belongs to this one. */
+/** Returns the machine's deploy marker if another cluster wrote it; null if the machine is free or in this cluster. */
 export const otherCluster = ({ marker }: HostWorld, { cluster }: ClusterJson): Marker | null =>
   marker === null || marker.cluster === cluster ? null : marker;
 
-/** Whether the FE that answered was started by nobody of this tool: its rows may be those of another cluster. */
+/** Whether the answering FE's machine has StarRocks that this tool did not start. Its rows may be another cluster's. */
 export const isForeign = ({ rows, machines }: View): boolean =>
   (machines.get(rows?.asked ?? '')?.strangers.length ?? 0) > 0;
 
@@ -17,10 +17,10 @@ export const isForeign = ({ rows, machines }: View): boolean =>
 export interface Stranger {
   readonly code: 'E_RENAMED' | 'E_FE_PORT_MOVED' | 'E_BE_PORT_MOVED' | 'E_COMPUTE_NODES' | 'E_UNKNOWN_MEMBER';
   readonly row: FrontendRow | BackendRow;
-  /** The declared node that it is, or those among which it is; [] if it is none of them. */
+  /** The declared nodes that the row may belong to; [] if it belongs to none of them. */
   readonly nodes: readonly Node[];
   readonly message: string;
-  /** Never proposes to take out a node that is alive: it may be somebody else's, or declared under another name. */
+  /** Never proposes to drop a live node: it may be somebody else's, or declared under another name. */
   readonly hint: string;
 }
 
@@ -60,7 +60,7 @@ function strangeFrontend(v: View, row: FrontendRow): Stranger {
   };
 }
 
-/** A row that no declared node has: that of a node with another port, or of one that nobody declared. */
+/** Explains a row that matches no declared BE: either a node's port has changed, or nobody declared the node. */
 function strangeBackend(v: View, row: BackendRow): Stranger {
   const { host, heartbeat_port: port } = row;
   const cn = row.computes === true;

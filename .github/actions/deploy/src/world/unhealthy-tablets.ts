@@ -5,7 +5,7 @@ import { blacklistedBackends, holders, up, type View } from './situation.ts';
 export interface UnhealthyTablet {
   /** `database.table` */
   readonly table: string;
-  /** It belongs to one of StarRocks' own tables, into which no client writes. */
+  /** The tablet belongs to one of StarRocks' internal tables, which no client writes to. */
   readonly is_own: boolean;
   /** The number of replicas that it should have. */
   readonly wanted: number;

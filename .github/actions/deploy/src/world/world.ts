@@ -31,8 +31,8 @@ export interface World {
   /** By node key: settings that a running node can take over without a restart. */
   readonly live_changes?: Readonly<Record<string, LiveChange>>;
   /**
-   * By node key: running values that cluster.yaml does not say. A run reads them once, and forgets those of a process that
-   * ends. Nodes without any are missing.
+   * By node key: running values that differ from cluster.yaml. A run reads them once, and forgets those of a process
+   * that ends. Nodes without drift are left out.
    */
   readonly setting_drift?: Readonly<Record<string, Known<readonly SettingDrift[]>>>;
   /** By node key: nodes that are to get another share of their machine's memory. */
@@ -45,7 +45,7 @@ export interface World {
   readonly answers: Readonly<Record<string, Known<boolean>>>;
   /** By address of an FE that answers. Observed only until the settings are restored after a release change. */
   readonly switches: Readonly<Record<string, Switches>>;
-  /** By address of an FE that answers: the BEs and compute nodes that it does not use. Absent if nobody has looked. */
+  /** By address of an FE that answers: the BEs and compute nodes that it does not use. Absent if they were not read. */
   readonly blacklists?: Readonly<Record<string, Known<readonly BlacklistEntry[]>>>;
   /** The user lacks the privilege BLACKLIST, so the lists were not read. */
   readonly blacklist_denied?: true;
@@ -60,7 +60,7 @@ export interface BlacklistEntry {
   readonly automatic: boolean;
 }
 
-/** Settings that a running node can take over. With them, it has everything that its new definition says. */
+/** Settings that a running node can take without a restart. With them, it fully matches its new definition. */
 export interface LiveChange {
   /** Digest of the container that lacks these settings, and nothing else. */
   readonly from: string;
@@ -77,7 +77,7 @@ export interface SettingDrift {
   readonly name: string;
   /** As a conf file would have it; `…` for a secret. */
   readonly running: string;
-  /** The value of its line, or else its default. */
+  /** The value in the conf file, or else the setting's default. */
   readonly expected: string;
   /** Whether the conf file has a line for it. */
   readonly declared: boolean;
@@ -146,7 +146,7 @@ type Docker =
   | { readonly known: true; readonly value: { readonly engine: string; readonly compose: string } }
   | { readonly known: false; readonly reason: string; readonly fix?: string };
 
-/** The answer of one machine. */
+/** Everything that one observation found on one machine. */
 export interface HostWorld {
   /** The machine's clock minus the runner's, in milliseconds; 0 if the answer's delay may explain the difference. */
   readonly clock_skew_ms: number;
@@ -157,7 +157,7 @@ export interface HostWorld {
   readonly files: Readonly<Record<string, string>>;
   /** Texts of conf, env and Compose files that differ from the compiled ones, by path. They may hold secrets. */
   readonly texts?: Readonly<Record<string, string>>;
-  /** Machines that left the cluster while nobody reached them, by the notes that runs left here. */
+  /** Machines that left the cluster while they were unreachable, as earlier runs recorded on this machine. */
   readonly left_unseen?: readonly string[];
   /** Digests of hosts whose folders are complete in `.staged/`. */
   readonly staged: readonly string[];
@@ -169,7 +169,7 @@ export interface HostWorld {
   readonly vacant: readonly string[];
   /** Copies that a deploy makes in new data folders of cluster.yaml; absent if there are none. */
   readonly copies?: readonly DataCopy[];
-  /** New data folders of cluster.yaml in which something else lies; absent if there are none. */
+  /** New data folders of cluster.yaml that already hold something else; absent if there are none. */
   readonly taken?: readonly string[];
   /** New data folders of cluster.yaml that hold the data of their node, while the old ones are empty; else absent. */
   readonly brought?: readonly string[];
@@ -196,18 +196,18 @@ export interface HostWorld {
    * Absent if no run reboots the machine, or if it came back more than a day ago.
    */
   readonly reboot?: 'due' | 'back' | 'done';
-  /** This run is a process of that machine, or of a container there, and ends with it. */
+  /** This run executes on that machine, or in a container there, so a reboot would end it. */
   readonly own?: true;
-  /** The commands of this run are not root there. */
+  /** This run's commands do not run as root on that machine. */
   readonly visitor?: true;
 }
 
-/** The address of clients on one machine. */
+/** The state of the clients' virtual IP on one machine. */
 export interface Keepalived {
   readonly address: string;
-  /** An interface of the machine has it. */
+  /** A network interface of the machine has the address. */
   readonly holds: boolean;
-  /** Its last word was that it has the address, or could take it. */
+  /** keepalived last reported that it has the address, or could take it. */
   readonly ready: boolean;
 }
 
@@ -223,8 +223,8 @@ export interface DataCopy {
   /** The name that the old folder gets once the node works with the copy. */
   readonly aside: string;
   /**
-   * `begun`: much is missing, or may be. `near`: only what has changed within the last hour. `whole`: nothing, because the
-   * node was stopped before the last files were copied.
+   * `begun`: much may still be missing. `near`: only changes of the last hour are missing. `whole`: nothing is missing,
+   * because the node was stopped before the last files were copied.
    */
   readonly state: 'begun' | 'near' | 'whole';
   /** Tablets that the BE held when it was copied; absent for an FE. */
@@ -260,13 +260,13 @@ export interface Container {
   /** ISO 8601. */
   readonly started_at: string;
   readonly restarts: number;
-  /** Its limit in bytes; absent if it has none. */
+  /** Memory limit in bytes; absent if there is none. */
   readonly memory?: number;
-  /** Digest whose settings it has refused to take over, or has not taken; absent if there is none. */
+  /** Digest of a definition that the container refused or failed to take live; absent if there is none. */
   readonly declines?: string;
   /** Settings that a run has begun to change in its process, and has not recorded yet. */
   readonly changing?: readonly string[];
-  /** How the last process ended; absent if it ended well or has not ended since the last start. */
+  /** How the last process exited; absent if it succeeded, or has not exited since the last start. */
   readonly exit?: { readonly code: number; readonly oom_killed: boolean };
   /** Path on the machine by path in the container, for bind mounts. */
   readonly mounts: Readonly<Record<string, string>>;
@@ -297,7 +297,7 @@ export interface HandMade {
   readonly memory_nodes?: string;
   /** Limits in bytes by name, -1 for none; absent where the engine decides. */
   readonly limits?: Readonly<Record<string, number>>;
-  /** Names that Docker gives to the container besides: `name:address`; absent if there are none. */
+  /** Extra entries that Docker writes into the container's /etc/hosts, as `name:address`; absent if there are none. */
   readonly extra_hosts?: readonly string[];
   /**
    * Folders of the machine with its metadata or data; null for one inside the container. Absent if its conf file could not
@@ -308,7 +308,7 @@ export interface HandMade {
   readonly conf: string | null;
   /** The docker-compose.yml that made it, on its machine; absent for `docker run`. */
   readonly compose_file?: string;
-  /** Differences between all this and what is compiled, one clause each. */
+  /** The differences between this container and the compiled definition, one clause each. */
   readonly conf_differs: readonly string[];
 }
 
@@ -317,7 +317,7 @@ export interface FeData {
   readonly meta: 'empty' | 'partial' | 'whole';
   /** Journal id of the newest metadata image; null if there is none. */
   readonly image: number | null;
-  /** The same of the image that describes the object storage; absent if the cluster has none. */
+  /** Journal id of the newest image that describes the object storage; absent if the cluster has no such storage. */
   readonly storage_image?: number | null;
   /** clusterId in the VERSION file. */
   readonly cluster_id: string | null;
@@ -336,7 +336,7 @@ export interface FeData {
 export const namedOtherwise = (fe: FeData | undefined, row: FrontendRow | null): boolean =>
   fe?.meta === 'whole' && fe.name !== undefined && row !== null && !row.join && row.name !== fe.name;
 
-/** The machine's `state/` of an FE. It has two copies, and either one counts. */
+/** The FE's records in the machine's `state/`. They are kept twice, and either copy counts. */
 export interface FeState {
   /** Id of the cluster that the FE was a member of; '' if it never learnt the id. */
   readonly member: string | null;
@@ -363,14 +363,14 @@ export interface BeData {
   readonly lost?: readonly LostFolder[];
   /** Tablets that the BE held when this tool began its drain, and the seconds since then; absent without a drain. */
   readonly drain?: { readonly tablets: number; readonly seconds: number };
-  /** Addresses of the FEs that a run has asked to blacklist the BE, until it has taken that back; else absent. */
+  /** Addresses of the FEs that a run has asked to blacklist the BE; absent once the run has removed the entries. */
   readonly blacklisted_on?: readonly string[];
 }
 
 export interface LostFolder {
   /** Absolute path on the machine. */
   readonly path: string;
-  /** /etc/fstab names a disk for the folder, and that disk is not mounted: its data may be whole. */
+  /** /etc/fstab names a disk for the folder, and that disk is not mounted: its data may be intact. */
   readonly unmounted: boolean;
 }
 
@@ -404,7 +404,7 @@ export interface ClusterRows {
   readonly frontends: readonly FrontendRow[];
   /** Addresses by name, as the machine of an FE looks them up. Asked only if a node has another address than declared. */
   readonly names?: Readonly<Record<string, string>>;
-  /** The rows of SHOW COMPUTE NODES stand behind those of SHOW BACKENDS. */
+  /** The rows of SHOW BACKENDS, followed by those of SHOW COMPUTE NODES. */
   readonly backends: readonly BackendRow[];
   /** UnhealthyTabletNum of SHOW PROC '/statistic'; null if it could not be read. */
   readonly unhealthy_tablets: number | null;
@@ -443,9 +443,9 @@ export interface GlobalVariable {
 export interface WideTable {
   readonly database: string;
   readonly table: string;
-  /** The most that one of its partitions should have. */
+  /** The highest replica count among the table's partitions. */
   readonly replicas: number;
-  /** Only a partitioned table has another number for each partition. A materialized view keeps its number. */
+  /** Only a partitioned table has a replica count for each partition. That of a materialized view cannot change. */
   readonly kind: 'whole' | 'partitioned' | 'view';
 }
 
@@ -454,7 +454,7 @@ export interface StorageVolume {
   readonly name: string;
   readonly location: string;
   readonly is_default: boolean;
-  /** Its properties and secrets are those that this tool set last, and cluster.yaml and the run have no others. */
+  /** This tool set its properties and secrets last, and they match cluster.yaml and the secrets of this run. */
   readonly current: boolean;
 }
 
@@ -477,7 +477,7 @@ export interface FrontendRow {
   readonly raw: Readonly<Record<string, string>>;
 }
 
-/** An IPv4 address in this form passes for a name: StarRocks changes no address into another at once. */
+/** StarRocks cannot change one IP directly into another. With this prefix, an IPv4 address counts as a host name. */
 export const MAPPED = '::ffff:';
 
 export interface BackendRow {

@@ -97,7 +97,7 @@ function unprepared({ hosts, waves, problems, waiting = [], frontends }: RunRepo
 
 /**
  * Offers to prepare the machines that a plan is about.
- * @returns whether something was changed there, so that the plan may be another one now
+ * @returns whether something was changed there, so that the plan may be out of date
  */
 async function preparePlanned(options: TerminalOptions, plan: RunReport): Promise<boolean> {
   const hosts = unprepared(plan);
@@ -145,7 +145,7 @@ async function commit(
   const git = $({ cwd: top, nothrow: true, quiet: true, stdio: ['inherit', 'pipe', 'pipe'] });
   const own = isNew ? ['.github', ...ownFiles('').keys()].map(path => join(top, path)).filter(existsSync) : [];
   const all = [...new Set([...files, ...own])];
-  // Workflows deploy the branch main. An older git cannot name it in `init`.
+  // Workflows deploy the branch main. An older git has no `--initial-branch`.
   if (isNew) await git`git init -q && git symbolic-ref HEAD refs/heads/main`;
   const added = await git`git add -- ${all}`;
   const done = added.exitCode === 0 ? await git`git commit -q -m ${subject} -- ${all}` : added;

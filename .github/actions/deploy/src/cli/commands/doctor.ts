@@ -38,7 +38,7 @@ export const DOCTOR_COMMAND: CommandDefinition = {
 };
 
 interface DoctorOptions extends TerminalOptions {
-  /** Give the machines what they lack, after one question. */
+  /** Prepare the machines, after one question. */
   readonly fix?: boolean;
   /** Only look at the settings on GitHub, and show how they are made. */
   readonly github?: boolean;
@@ -95,7 +95,7 @@ function fixable(seen: Examination): string[] {
   return [`npm run doctor -- --fix   # prepares ${where}: ${plural(count, 'change')}, after one question`];
 }
 
-/** Looks at the machines, and gives them what they lack if the person wants it. */
+/** Examines the machines, and with `--fix` prepares them. */
 async function examined(options: DoctorOptions): Promise<Examination> {
   const examiner = new Examiner(await prepareWithoutSql(await inputOf('status', options), process.env));
   try {
@@ -109,7 +109,7 @@ async function examined(options: DoctorOptions): Promise<Examination> {
 }
 
 function toldOf({ machines, unreached }: Examination): Told[] {
-  // Of unknown host keys, `checkout` tells once.
+  // `checkout` already reports unknown host keys, once for all machines.
   const silent = [...unreached].filter(([, { problem }]) => problem.code !== 'E_HOST_KEY_UNKNOWN');
   return [
     ...silent.map(([host, { problem }]): Told => {
@@ -122,7 +122,7 @@ function toldOf({ machines, unreached }: Examination): Told[] {
   ];
 }
 
-/** The settings that the workflows need, and how a person makes them. */
+/** Prints the checks of the settings on GitHub, and the commands that make these settings. */
 async function atGitHub(options: DoctorOptions): Promise<number> {
   const environment = environmentOf(options);
   const found = await lookedAtGitHub(options);
@@ -138,7 +138,7 @@ const lookedAtGitHub = async (options: DoctorOptions): Promise<Checked[]> =>
     process.env,
   );
 
-/** Who wants no workflows reads one line about GitHub at most. */
+/** Returns at most one line about GitHub, because not everybody uses the workflows. */
 async function shortlyAtGitHub(options: DoctorOptions) {
   const found = await lookedAtGitHub(options);
   const missing = found.filter(({ level }) => level === 'fail').length;
@@ -166,13 +166,13 @@ async function origin({ cluster }: TerminalOptions) {
 async function withoutAlias(url: string): Promise<string | null> {
   const host = hostOf(url);
   if (host === null || /^https?:/i.test(url)) return host;
-  // It only prints the settings.
+  // `ssh -G` only prints the settings, and connects to nothing.
   const settings = (await $({ nothrow: true, quiet: true })`ssh -G -- ${host}`).stdout;
   const real = hostOf(`ssh://${/^hostname (\S+)$/m.exec(settings)?.[1] ?? host}/`);
   return real === 'github.com' || !host.includes('.') ? real : host;
 }
 
-/** A checkout that does not compile says so elsewhere. */
+/** False if generated/ cannot be read, which another check reports. */
 const hasPassword = (options: TerminalOptions): Promise<boolean> =>
   readDesired(options.generated).then(
     ({ cluster }) => cluster.password_env !== null,

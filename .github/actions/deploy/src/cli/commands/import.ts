@@ -69,7 +69,7 @@ async function importFrom(files: readonly string[], options: ImportFromOptions):
   return 0;
 }
 
-/** Nothing else knows these machines yet, so the person says here whether their host keys are right. */
+/** Asks the person to confirm unknown host keys. `trust` cannot do that yet, because it needs a cluster.yaml. */
 async function learntHosts(addresses: readonly string[], options: LookOptions): Promise<KnownHosts> {
   const { knownHosts: file, sshPort: port } = options;
   const known = await ownKnownHosts(file);

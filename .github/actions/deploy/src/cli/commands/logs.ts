@@ -36,7 +36,7 @@ interface LogsOptions extends TerminalOptions, FollowOptions {
   readonly follow?: boolean;
 }
 
-/** The last lines of the logs of chosen hosts, or the next ones, secrets redacted. */
+/** Prints the last lines of the logs of the chosen hosts, or follows them. Secrets are redacted. */
 async function logs(options: LogsOptions): Promise<number> {
   // Without cluster.yaml, only the running nodes say where their logs are.
   if (options.follow === true || options.address !== undefined) return followLogs(options);
@@ -56,7 +56,7 @@ async function logs(options: LogsOptions): Promise<number> {
         : join(options.out, name);
     if (options.json !== true) process.stdout.write(`${shown}\n`);
   }
-  // Apart from the logs, which somebody may read with a program.
+  // Problems go to standard error, because a program may read the logs.
   for (const problem of report.problems) process.stderr.write(`${problemText(problem)}\n`);
   process.stderr.write(`${visible(verdict(report))}\n`);
   return exitCode(report);

@@ -143,7 +143,7 @@ async function overSsh(
   }
 }
 
-/** A page that comes late must not look like one that never comes. */
+/** Shows progress in a terminal, so that a slow cluster does not look like a hang. */
 function say(text: string): void {
   if (process.stderr.isTTY) process.stderr.write(`${text}\n`);
 }

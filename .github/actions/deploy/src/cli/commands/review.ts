@@ -26,7 +26,7 @@ interface ReviewOptions {
   readonly base: string;
 }
 
-/** Shows what a deploy would do if the machines match a commit. @returns 0 nothing, 1 it would be refused, 2 something */
+/** Shows what a deploy would do if the machines match a commit. @returns 0 no change, 1 refused, 2 changes */
 async function reviewInTerminal({ base, generated, knownHosts }: ReviewOptions): Promise<number> {
   const { stdout } = await runProgram('git', ['rev-parse', '--verify', '--quiet', `${base}^{commit}`]);
   const { found } = await compareWith(stdout.trim() || base, { generated, knownHosts });

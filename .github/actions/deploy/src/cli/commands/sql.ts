@@ -39,7 +39,7 @@ interface SqlOptions extends SiteOptions {
 /** How long to wait for an election, in milliseconds. */
 const PATIENCE_MS = 30_000;
 
-/** For an FE that no cluster.yaml describes, in milliseconds. */
+/** The timeout for an FE that no cluster.yaml describes. */
 const LIMIT_MS = 10_000;
 
 /**
@@ -78,7 +78,7 @@ async function sql(words: readonly string[], options: SqlOptions): Promise<numbe
 
 async function runAll(session: LeaderSession, all: readonly TypedStatement[], { json }: SqlOptions): Promise<number> {
   const form = json === true ? 'json' : process.stdout.isTTY ? 'table' : 'tabs';
-  // The reader has seen enough (`| head`).
+  // Stop when the reader closes the pipe (`| head`).
   const left = new AbortController();
   process.stdout.once('close', () => left.abort());
   for (const statement of all) {

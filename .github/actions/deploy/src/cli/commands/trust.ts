@@ -28,7 +28,7 @@ export const TRUST_COMMAND: CommandDefinition = {
       .option('--identity <file>', 'private key for bastions; default: as for every other command')
       .option('--yes', 'do not ask, because you have compared the fingerprints'),
   run: (options: TrustOptions & { readonly cluster: string }, command: Command) => {
-    // A folder that is named alone need not belong to the cluster.yaml here.
+    // With `--generated` but no `--cluster`, the folder need not match the cluster.yaml here.
     const isTyped = (name: string): boolean => command.getOptionValueSource(name) === 'cli';
     return trust(isTyped('generated') && !isTyped('cluster') ? options : { ...options, freshFor: options.cluster });
   },
@@ -39,13 +39,13 @@ export interface TrustOptions {
   /** The cluster file that `generated` must be compiled from, if it is there. */
   readonly freshFor?: string;
   readonly knownHosts: string;
-  /** Only bastions are logged in to. */
+  /** The private key, which is used only to log in to bastions. */
   readonly identity?: string;
   /** The person has compared the fingerprints already. */
   readonly yes?: boolean;
 }
 
-/** Asks each machine whose key nobody knows for it, shows the fingerprints, and writes them after a yes. */
+/** Fetches the host keys that are not known yet, shows their fingerprints, and saves them after a yes. */
 export async function trust(options: TrustOptions): Promise<number> {
   const { freshFor } = options;
   if (freshFor !== undefined && existsSync(freshFor)) await checkFreshness(freshFor, options.generated);

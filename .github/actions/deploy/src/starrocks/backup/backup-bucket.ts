@@ -19,17 +19,17 @@ import {
 /** Objects that are read at the same time. */
 const AT_ONCE = 8;
 
-/** The backups in the folder of a cluster, whole or not. */
+/** The backup folders of a cluster, complete or not. */
 export interface Contents {
   /** The newest first. */
   readonly backups: Backup[];
-  /** Folders with a manifest that this release cannot read. Nobody knows which snapshots they need. */
+  /** Folders with a manifest that this release cannot read, so the snapshots that they need are unknown. */
   readonly unreadable: string[];
   /** Folders of runs that have written no manifest. */
   readonly unfinished: string[];
 }
 
-/** The backups of the clusters of one name, in a folder beside StarRocks' repository. */
+/** The backups of all clusters with one name. Their folder is next to StarRocks' repository in the bucket. */
 export class BackupBucket {
   readonly #client: BucketClient;
   readonly #folder: string;
@@ -42,12 +42,12 @@ export class BackupBucket {
     this.#snapshots = `__starrocks_repository_${repositoryName(options.cluster)}/__ss_`;
   }
 
-  /** Whether the bucket has answered below its endpoint, and not at a host name of its own. */
+  /** Whether the bucket answered at a path-style address rather than at its own host name. */
   get isByPath(): boolean {
     return this.#client.isByPath;
   }
 
-  /** @param name of the backup and the object: `20261224T010000Z/manifest.json` */
+  /** @param name the backup's folder and the object: `20261224T010000Z/manifest.json` */
   write(name: string, content: string | Buffer): Promise<void> {
     return this.#client.write(`${this.#folder}${name}`, content);
   }
@@ -79,14 +79,20 @@ export class BackupBucket {
     return (await this.objects(folder)).map(({ name }) => `${folder}${name}`);
   }
 
-  /** Returns all objects in a folder, with their names in it. @param folder with its slash */
+  /**
+   * Returns all objects in a folder, with names relative to it.
+   * @param folder ends with a slash
+   */
   async objects(folder: string): Promise<StoredObject[]> {
     const found: StoredObject[] = [];
     for await (const page of this.#client.objects(`${this.#folder}${folder}`)) found.push(...page);
     return found;
   }
 
-  /** Yields the objects of a snapshot in the order of their names in it. @param begin of these names */
+  /**
+   * Yields the objects of a snapshot, sorted by name.
+   * @param begin a prefix of their names, relative to the snapshot
+   */
   snapshotObjects(snapshot: string, begin = ''): AsyncGenerator<StoredObject[]> {
     return this.#client.objects(`${this.#snapshots}${snapshot}/`, begin);
   }
@@ -120,7 +126,7 @@ export class BackupBucket {
     };
     const found = await Promise.all(written.map(folder => gate.run(() => read(folder))));
     return {
-      // A folder that somebody has copied is no other backup.
+      // A manual copy of a backup's folder does not count as another backup.
       backups: found.flatMap((one, at) => (one !== null && one.name === written[at] ? one : [])),
       unreadable: written.filter((folder, at) => found[at]?.name !== folder || isLost(found[at])),
       unfinished: folders.filter(folder => !isWritten(folder) && !has(folder, OBJECTS.deleted)),
@@ -129,7 +135,7 @@ export class BackupBucket {
 
   /** Reads a manifest, and compares it with its copy. @returns `fault`: a clause if they differ */
   async manifestOf(name: string): Promise<{ readonly manifest: Manifest | null; readonly fault: string | null }> {
-    // The copy is written last and deleted first, so no run of ours makes the manifest look lost.
+    // The copy is written last and deleted first, so a concurrent run never makes the manifest look lost.
     const text = await this.find(`${name}/${OBJECTS.manifest}`);
     const copy = await this.find(`${name}/${OBJECTS.copy}`);
     const saved = readManifest(copy ?? '');
@@ -145,7 +151,7 @@ export class BackupBucket {
       : { manifest: lostManifest(name), fault: `${fault}, and has no copy` };
   }
 
-  /** With this, the backup exists. */
+  /** The backup exists as soon as its manifest is written. */
   async writeManifest(manifest: Manifest): Promise<void> {
     const text = `${JSON.stringify(manifest, null, 1)}\n`;
     for (const object of [OBJECTS.manifest, OBJECTS.copy]) await this.write(`${manifest.name}/${object}`, text);
@@ -153,8 +159,8 @@ export class BackupBucket {
   }
 
   /**
-   * Takes away the manifest of a backup: it is none any more. Leaves a note for `deleteRetired`, which may come in a later
-   * run.
+   * Removes the manifest, so that the backup no longer exists. Leaves a record for `deleteRetired`, which may run
+   * later.
    */
   async retire(backup: Manifest): Promise<void> {
     await this.write(`${backup.name}/${OBJECTS.deleted}`, JSON.stringify(backup));
@@ -185,17 +191,17 @@ export class BackupBucket {
   }
 }
 
-/** Whether a folder with these objects holds a backup, be it without its manifest. */
+/** Whether a folder with these objects holds a backup, even one that has lost its manifest. */
 const hasBackup = (has: (object: string) => boolean): boolean =>
   has(OBJECTS.manifest) || (!has(OBJECTS.deleted) && [OBJECTS.copy, OBJECTS.done, OBJECTS.proof].some(has));
 
-/** A mark counts, whatever it says. */
+/** A damage mark counts even if its content cannot be read. */
 function readDamage(text: string): Damage {
   try {
     const { why, by } = JSON.parse(text);
     if (typeof why === 'string') return { why, by: by === 'check' ? by : 'restore' };
   } catch {
-    // It is told below.
+    // Fall through to the general reason.
   }
   return { why: `it has a ${OBJECTS.damaged}`, by: 'restore' };
 }

@@ -9,13 +9,13 @@ import { type VolumeSettings, withWholeEndpoint } from '../storage-volume.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 
 /**
- * Returns what StarRocks needs to reach the bucket.
- * @param isByPath the bucket answers below its endpoint, and may have no host name of its own
+ * Returns the properties that StarRocks needs to reach the bucket.
+ * @param isByPath the bucket answers at a path-style address, and may have no host name of its own
  */
 export function repositoryProperties(settings: VolumeSettings, isByPath: boolean): Readonly<Record<string, string>> {
   const properties = withWholeEndpoint(settings.properties);
   const address = properties['aws.s3.endpoint'];
-  // AWS wants host names.
+  // AWS requires the bucket in the host name.
   const needsPath = isByPath && address !== undefined && !/\.amazonaws\.com/.test(address);
   return {
     ...(needsPath && { 'aws.s3.enable_path_style_access': 'true' }),
@@ -41,8 +41,8 @@ export function checkLogging(release: string, settings: VolumeSettings): void {
 const sameFolder = (a: string, b: string): boolean => a.replace(/\/+$/, '') === b.replace(/\/+$/, '');
 
 /**
- * Makes StarRocks write to the bucket of cluster.yaml. StarRocks shows no keys and changes none, so the repository is made
- * anew each time; that deletes nothing in the bucket. While a job uses it, it stays as it is.
+ * Points StarRocks' repository at the bucket. StarRocks can neither show nor change a repository's keys, so it is
+ * dropped and created each time; that deletes nothing in the bucket. A repository that a job uses stays as it is.
  * @throws DeployError, without the keys
  */
 export async function makeRepository(
@@ -68,7 +68,7 @@ export async function makeRepository(
     );
   } catch (error) {
     if (!(error instanceof SqlFailure)) throw error;
-    // The answer to the first of two got lost.
+    // The statement was sent twice, because the first answer was lost.
     if (error.fault === 'already-exists') return;
     throw error.without(Object.values(settings.secrets ?? {}));
   }

@@ -16,12 +16,12 @@ interface Repository {
 /** A snapshot that StarRocks works on, or has finished. */
 export interface Begun {
   readonly snapshot: string;
-  /** Of the database. */
+  /** The id of the database. */
   readonly id: string;
-  /** The tables that the database had then. */
+  /** The tables that the database had when the snapshot began. */
   readonly tables: readonly string[];
   readonly missing: readonly Missing[];
-  /** As they were right after the snapshot was taken; absent before. */
+  /** The row counts right after the snapshot was taken; absent until then. */
   readonly rows?: RowCounts;
 }
 
@@ -35,7 +35,7 @@ export async function lastRow(sql: ClusterSql, { name }: Pick<Database, 'name'>)
   }
 }
 
-/** Returns the tables with data that a database has now. A materialized view makes its own data anew. */
+/** Returns the tables that hold data, without materialized views: those rebuild their own data. */
 export const tablesOf = async (sql: ClusterSql, { name, id }: Database): Promise<string[]> =>
   dataTables(name, id, await sql.query(tablesStatement(id)))
     .filter(({ materialized }) => !materialized)
@@ -54,7 +54,7 @@ export interface LeftOut {
  */
 export async function beginSnapshot(database: Database, to: Repository, without: LeftOut | null): Promise<Begun> {
   const all = await tablesOf(to.sql, database);
-  // Of tables whose names differ only in their case, StarRocks takes one unless it is given all names.
+  // If table names differ only in case, StarRocks backs up just one of them unless the statement lists them all.
   const hasTwins = new Set(all.map(name => name.toLowerCase())).size < all.length;
   const missing: Missing[] = [];
   let tables = all;
@@ -70,7 +70,7 @@ export async function beginSnapshot(database: Database, to: Repository, without:
     const answer = await submit(database, isWhole ? null : tables, to);
     if (!(answer instanceof SqlFailure)) return { snapshot: answer, id: database.id, tables, missing };
     bad = { tables: await refused(database.name, tables, answer.message, to.sql), why: clause(answer.message) };
-    // Views and external tables hold no data, and may be the reason.
+    // If no table is to blame, a view or external table may be. They hold no data, so try once without them.
     if (bad.tables.length === 0 && !isWhole) throw notCopied(database, bad.why);
   }
 }
@@ -104,7 +104,7 @@ async function refused(name: string, tables: readonly string[], why: string, sql
   return found;
 }
 
-/** This database alone cannot be copied. */
+/** Returns the error for a database that cannot be copied. Other databases are not affected. */
 export const notCopied = ({ name }: Pick<Database, 'name'>, why: string, hint = hintFor(why)): DeployError =>
   new DeployError({
     code: 'E_BACKUP',
@@ -113,10 +113,10 @@ export const notCopied = ({ name }: Pick<Database, 'name'>, why: string, hint = 
     hint,
   });
 
-/** Why a table is missing whose name, or that of a partition or rollup, has a character beyond ASCII. */
+/** The reason for omitting a table that has a non-ASCII character in its name, or in that of a partition or rollup. */
 export const NO_UTF_8 = 'the leader does not run with UTF-8, and would spoil its names';
 
-/** Says what to do about something that a backup lacks for this reason. */
+/** Returns the hint for a table or database that a backup lacks for this reason. */
 export const hintFor = (why: string): string =>
   why === NO_UTF_8
     ? 'FEs take over UTF-8 at their next restart. Deploy, run `npm run repair -- restart`, and back up again.'

@@ -18,19 +18,19 @@ import type { VolumeSettings } from '../storage-volume.ts';
 import type { StoredObject } from './manifest.ts';
 
 export interface ClientOptions {
-  /** The machines that are reached now: the bucket may be open to them alone. */
+  /** The machines that are reachable now. Requests go through them, because the bucket may be open only to them. */
   readonly machines: () => readonly Ask[];
-  /** For each try of a request. */
+  /** The timeout of each attempt. */
   readonly timeoutMs: number;
-  /** Before further tries, once the bucket has answered. */
+  /** The pauses between retries, once the bucket has answered any request. */
   readonly pausesMs?: readonly number[];
-  /** Ends the tries. */
+  /** Stops the retries. */
   readonly signal?: AbortSignal;
 }
 
 interface Request {
   readonly method: 'GET' | 'PUT' | 'POST';
-  /** Behind the address of the bucket, encoded. */
+  /** The URL-encoded part after the bucket's address. */
   readonly path: string;
   readonly body?: string | Buffer;
   readonly headers?: Readonly<Record<string, string>>;
@@ -40,8 +40,8 @@ interface Request {
 const DELETED_AT_ONCE = 1000;
 
 /**
- * The objects below the location of a bucket, through the machines of a cluster. Every request may be repeated, and is after
- * a passing fault. All methods throw DeployError E_STORAGE or E_UNREACHABLE.
+ * Reads and writes the objects under a bucket location, through the machines of a cluster. Every request is idempotent,
+ * and is retried after a transient failure. All methods throw DeployError E_STORAGE or E_UNREACHABLE.
  */
 export class BucketClient {
   readonly #settings: VolumeSettings;
@@ -60,7 +60,7 @@ export class BucketClient {
     this.#base = folder === '' ? '' : `${folder}/`;
   }
 
-  /** Whether the bucket has answered below its endpoint, and not at a host name of its own. */
+  /** Whether the bucket answered at a path-style address rather than at its own host name. */
   get isByPath(): boolean {
     return this.#address?.endsWith(`/${placeOf(this.#settings.location).bucket}`) === true;
   }
@@ -115,7 +115,7 @@ export class BucketClient {
     }
   }
 
-  /** Returns what stands between `begin` and the next slash in the names of objects, without listing these. */
+  /** Returns the distinct name parts between the prefix `begin` and the next slash, without listing each object. */
   async folders(begin: string): Promise<string[]> {
     const prefix = `${this.#base}${begin}`;
     const found = new Set<string>();
@@ -129,7 +129,7 @@ export class BucketClient {
   async *#pages(asked: Readonly<Record<string, string>>): AsyncGenerator<string> {
     const page = (token?: string): Promise<Answer> => {
       const query = new URLSearchParams({ 'list-type': '2', ...asked, ...(token && { 'continuation-token': token }) });
-      // A signature counts a blank as %20.
+      // The request signature encodes a space as %20.
       const coming = this.#ask({ method: 'GET', path: `?${query.toString().replaceAll('+', '%20')}` });
       // The caller may stop before it waits for this page.
       coming.catch(() => undefined);
@@ -139,7 +139,7 @@ export class BucketClient {
       const answer: Answer = await next;
       const token = /<NextContinuationToken>([^<]+)</.exec(answer.body)?.[1];
       const hasMore = answer.body.includes('<IsTruncated>true<');
-      // A part of the list must never pass for all of it: what is not listed counts as lost.
+      // Never accept a truncated list: an object that is not listed counts as lost.
       const isWhole = answer.body.includes('</ListBucketResult>') && (!hasMore || token !== undefined);
       if (answer.status >= 300 || !isWhole) throw refused('list its objects', answer);
       next = hasMore ? page(plain(token ?? '')) : null;
@@ -149,7 +149,7 @@ export class BucketClient {
 
   async #ask(request: Request): Promise<Answer> {
     const { pausesMs = SHORT_PAUSES_MS, signal } = this.#options;
-    // Before its first answer, a wrong endpoint is likelier than a passing fault.
+    // Until the bucket has answered once, a wrong endpoint is likelier than a transient failure.
     const hasAnswered = this.#address !== null;
     for (const ms of hasAnswered ? pausesMs : SHORT_PAUSES_MS) {
       const answer = await this.#askMachines(request).catch(error => {

@@ -2,7 +2,7 @@ import type { BackupBucket } from './backup-bucket.ts';
 import { type Listed, listedObjects, presentObjects } from './file-list.ts';
 import type { FileList, Loss, Manifest, StoredObject } from './manifest.ts';
 
-/** Counts losses by the table that they hit, and remembers only the first of each. */
+/** Counts lost files by table, and keeps only the description of each table's first loss. */
 export class Losses {
   readonly #byTable = new Map<string | null, Loss>();
 
@@ -33,11 +33,11 @@ class Comparison {
     if (now === undefined) add(this.#lost, 'is missing');
     else if (now.size !== size) add(this.#lost, `has ${now.size} of ${size} bytes`);
     else if (now.etag === etag) this.#keepsDigests = true;
-    // A copy in several parts has a digest of its parts. StarRocks ends each name with the MD5 of the content.
+    // The ETag of a multipart copy is not the MD5 of its content. StarRocks ends each name with that MD5.
     else if (!now.etag.includes('-') && !name.endsWith(`.${now.etag}`)) add(this.#rewritten, 'has changed');
   }
 
-  /** Where no digest is the old one, the backup was copied into a bucket that encrypts: its digests say nothing. */
+  /** If no ETag matches, the backup was copied into an encrypting bucket, and its ETags are ignored. */
   get losses(): Loss[] {
     const all = new Losses();
     for (const loss of [...this.#lost.all, ...(this.#keepsDigests ? this.#rewritten.all : [])]) all.add(loss);
@@ -47,13 +47,14 @@ class Comparison {
 
 export interface Checked {
   readonly losses: readonly Loss[];
-  /** Parts of the list that cannot be read: nobody knows about their objects. */
+  /** The parts of the file list that cannot be read. Their objects were not checked. */
   readonly unread: readonly string[];
 }
 
 /**
- * Compares a snapshot with its list. Reads no data, and holds one part of the list and two pages of the bucket in memory.
- * @param tables only what a restore of these needs; null for all
+ * Compares a snapshot with its file list. Reads no data, and holds only one part of the list and two pages of the
+ * bucket's listing in memory.
+ * @param tables check only the files that a restore of these tables needs; null for all
  */
 export async function checkSnapshot(
   listed: Listed,
@@ -84,7 +85,7 @@ export async function checkSnapshot(
   return { losses: [...gaps.filter(isNeeded), ...comparison.losses], unread: [...new Set(unread)] };
 }
 
-/** `__ss_content/__db_10088/__tbl_10623/` */
+/** Returns the table's folder in an object's name, such as `__ss_content/__db_10088/__tbl_10623/`. */
 const tableFolderOf = (name: string): string => /^.*?\/__tbl_\d+\//.exec(name)?.[0] ?? '';
 
 /** Compares the folder of a backup with its manifest. @returns a clause for each object that is not as it was written */

@@ -6,22 +6,22 @@ export interface Sample {
   readonly table: string;
   /** Its name; null if it is the whole table. */
   readonly partition: string | null;
-  /** Of one replica. */
+  /** The size of one replica. */
   readonly bytes: number;
-  /** Nobody has written to the original since the backup, so that the values can be compared too. */
+  /** The original has not been written to since the backup, so its values can be compared too. */
   readonly unchanged: boolean;
 }
 
 /** A proof restores no more than this, unless each partition is larger. */
 const ENOUGH_BYTES = 4 * 2 ** 30;
 const TABLES = 5;
-/** Of the free space of the fullest BE, what a single large partition may take. */
+/** The share of the fullest BE's free space that a proof may use. */
 const SHARE = 0.1;
 
 /**
- * Chooses partitions of one database, one for each table, so that a large cluster can prove a backup too.
- * @param seed another one chooses others
- * @param free bytes of the fullest BE
+ * Chooses partitions of one database, one for each table, so that even a large cluster can prove a backup.
+ * @param seed a different seed chooses different partitions
+ * @param free the free bytes of the fullest BE
  */
 export function chooseSample(all: readonly Sample[], seed: string, free: number): Sample[] {
   const place = ({ database, table, partition }: Sample): string =>

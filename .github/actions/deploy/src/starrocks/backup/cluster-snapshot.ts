@@ -17,11 +17,11 @@ export async function switchSnapshotsOn(sql: ClusterSql, settings: VolumeSetting
   const volume = `TYPE = S3 LOCATIONS = (${quoted(settings.location)}) PROPERTIES (${properties})`;
   try {
     await sql.query(`CREATE STORAGE VOLUME IF NOT EXISTS ${VOLUME} ${volume}`);
-    // It may be there with older keys.
+    // The volume may already exist with older keys.
     await sql.query(`ALTER STORAGE VOLUME ${VOLUME} SET (${properties})`);
     await sql.query(`ADMIN SET AUTOMATED CLUSTER SNAPSHOT ON STORAGE VOLUME ${VOLUME}`);
   } catch (error) {
-    // ClusterSnapshotAnalyzer.java. To switch them off first would delete the snapshot.
+    // They are on already (ClusterSnapshotAnalyzer.java). Switching them off first would delete the snapshot.
     if (error instanceof SqlFailure && /snapshot has been turn(ed)? on/i.test(error.message)) return;
     throw error instanceof SqlFailure ? error.without(Object.values(settings.secrets ?? {})) : error;
   }

@@ -10,7 +10,7 @@ import { SqlSession } from '../sql-session.ts';
 interface Options extends FeOptions {
   /** The FEs whose machines are reached now. */
   readonly frontends: () => readonly Ask[];
-  /** Returns the address of the leader's machine; null if no FE tells. */
+  /** Returns the address of the leader's machine; null if no FE answers. */
   readonly leader: () => Promise<string | null>;
   /** Connects again to machines whose connection has broken. @returns false if that would do harm now */
   readonly reconnect: () => Promise<boolean>;
@@ -18,14 +18,16 @@ interface Options extends FeOptions {
   readonly retry: Pick<Patience, 'limitMs' | 'pauseMs'>;
 }
 
-/** Speaks to the cluster for hours: over one connection as long as it lasts, then through any other FE. */
+/**
+ * An SQL session for work that takes hours: it keeps one connection while that lasts, then fails over to another FE.
+ */
 export class ClusterSql {
   readonly #options: Options;
   readonly #session = new SqlSession({
     logIn: () => this.#logInToAny(),
     disconnectsAfter: error => !(error instanceof SqlFailure) || isTransientFailure(error),
   });
-  /** Addresses of the FE of this session, and of the one that led when somebody asked last. */
+  /** The address of this session's FE, and that of the last known leader. */
   #at: string | null = null;
   #leader: string | null = null;
 
@@ -42,19 +44,28 @@ export class ClusterSql {
     return this.#session.retrying(policy, sql => sql.query(statement));
   }
 
-  /** For a statement that every FE answers by itself. Another FE answers only if the leader cannot be reached. */
+  /**
+   * Sends the statement to the leader, because other FEs would answer it from their own state instead of forwarding it.
+   * Falls back to another FE if the leader cannot be reached.
+   */
   async ofLeader(statement: string): Promise<SqlRow[]> {
     this.#leader = (await this.#options.leader()) ?? this.#leader;
     if (this.#leader !== null && this.#leader !== this.#at) this.close();
     return this.query(statement);
   }
 
-  /** For a statement that must not arrive twice. @throws DeployError, also if only the answer got lost */
+  /**
+   * Sends a statement that must not arrive twice, without a retry.
+   * @throws DeployError, also if only the answer was lost
+   */
   once(statement: string): Promise<SqlRow[]> {
     return this.#session.once(sql => sql.query(statement));
   }
 
-  /** Asks once, because the statement may be too slow for the limit of a query. @returns null if there is no answer */
+  /**
+   * Sends a query without a retry, because it may simply be too slow for the timeout.
+   * @returns null if it fails
+   */
   ask(statement: string): Promise<SqlRow[] | null> {
     return orNull(this.once(statement));
   }

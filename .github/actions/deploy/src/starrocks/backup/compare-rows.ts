@@ -4,9 +4,9 @@ import type { RowCounts } from './row-counts.ts';
 type Counts = RowCounts[string];
 
 export interface Compared {
-  /** Partitions with as many rows as in the backup. */
+  /** The number of partitions with as many rows as in the backup. */
   readonly equal: number;
-  /** The number of their rows. */
+  /** The number of rows in these partitions. */
   readonly rows: number;
   /** Partitions that were written during the backup, or that could not be counted. */
   readonly unknown: number;
@@ -15,9 +15,9 @@ export interface Compared {
 }
 
 /**
- * Compares a table that came back with the backup. A partition that the backup has no count of is `unknown`.
- * @param before from the backup
- * @param now the partitions of the restored table, and those that could be counted
+ * Compares a restored table with the backup. A partition for which the backup has no count is `unknown`.
+ * @param before the counts in the backup
+ * @param now the partitions of the restored table, and the counts that could be taken
  */
 export function compareRows(
   { name, before }: { readonly name: string; readonly before: Counts },
@@ -35,7 +35,7 @@ export function compareRows(
   let sum = 0;
   for (const [partition, [version, rows]] of Object.entries(before)) {
     if (partition === SHADOW) continue;
-    // The partition of a table without partitions has the name of the table.
+    // An unpartitioned table has one partition, named after the table.
     const own = partition === name && partitions?.has(now.name) ? now.name : partition;
     const there = partitions?.get(own);
     const counted = counts.get(own);

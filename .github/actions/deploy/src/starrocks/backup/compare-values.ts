@@ -8,7 +8,7 @@ export interface PartitionPlace {
   readonly partition: string | null;
 }
 
-/** Types whose text is always the same. Aggregated floats are not, because their sum depends on its order. */
+/** Types whose values always print the same. Aggregated floats do not, because their sum depends on the order. */
 const EXACT = /^(boolean|tinyint|smallint|int|bigint|largeint|decimal|date|datetime|char|varchar)\b/i;
 
 /** Compares the values of two partitions by a checksum. @returns null if that cannot be done within the limit of a query */
@@ -31,7 +31,7 @@ async function columnsOf(sql: ClusterSql, place: PartitionPlace): Promise<Readon
   return new Map(rows.map(({ Field: name = '', Type: type = '' }) => [name, type]));
 }
 
-/** The order of the rows does not matter. A single NULL would make the hash of its row NULL. */
+/** The checksum ignores the order of rows. NULLs are replaced, because one would make its row's hash NULL. */
 async function checksum(sql: ClusterSql, place: PartitionPlace, columns: readonly string[]): Promise<string | null> {
   const values = columns.map(name => `IFNULL(CAST(${sqlName(name)} AS STRING), '~')`);
   const partition = place.partition === null ? '' : ` PARTITION (${sqlName(place.partition)})`;

@@ -6,8 +6,9 @@ import type { BackupNote } from './unfinished.ts';
 import { UploadMeter } from './upload-meter.ts';
 
 /**
- * Copies databases into the bucket, all at the same time: their snapshots are of nearly one moment, and StarRocks needs no
- * run to finish them. The BEs take the uploads in turn, so a job counts as still only while all jobs are.
+ * Copies databases into the bucket, all at once: their snapshots are then of nearly the same moment, and StarRocks
+ * finishes them even if the run ends. The BEs upload one job after another, so a job counts as stalled only while all
+ * jobs are.
  */
 export class Copier {
   readonly #copies: readonly DatabaseCopy[];
@@ -25,8 +26,8 @@ export class Copier {
   }
 
   /**
-   * Waits for one database. The others go on meanwhile.
-   * @throws DeployError E_BACKUP if this database alone cannot be copied; with any other code, no other one can
+   * Waits for one database, and keeps the other copies going meanwhile.
+   * @throws DeployError E_BACKUP if only this database cannot be copied; any other code means that none can
    */
   async copyOf({ name }: Database): Promise<Copy> {
     const copy = this.#copies.find(({ database }) => database.name === name);

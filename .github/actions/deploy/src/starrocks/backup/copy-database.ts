@@ -16,7 +16,7 @@ import { begunAt, type Database, progressOf, signOfLife } from './snapshot-job.t
 export interface Copying {
   readonly sql: ClusterSql;
   readonly repository: string;
-  /** Runs while no deploy does. */
+  /** Runs `work` under the cluster's lock, so that no deploy runs meanwhile. */
   readonly underLock: <T>(work: () => Promise<T>) => Promise<T>;
   readonly doing: (what: string) => void;
   readonly signal: AbortSignal;
@@ -34,10 +34,10 @@ export interface Pace {
 }
 
 export interface Copy extends CopiedDatabase {
-  /** Of the partitions that were counted as the snapshot has them. */
+  /** The row counts of the partitions that were counted at the version that the snapshot holds. */
   readonly rows: RowCounts;
   readonly missing: readonly Missing[];
-  /** An interrupted run has begun it. */
+  /** An interrupted run began this copy. */
   readonly resumed: boolean;
 }
 
@@ -49,31 +49,31 @@ interface Failure {
 }
 
 const TRIES = 2;
-/** Work of the BEs that shows no error gets this many times `stillMs`. The leader needs seconds for its own steps. */
+/** A BE phase that shows no error may stall this many times `stillMs`. The leader's own phases take only seconds. */
 const WORK_TIMES = 6;
 
 /**
- * The way of one database into the bucket. Goes on with the snapshot of an interrupted run, and tries once more if
- * StarRocks gives one up, for example because another FE leads now.
+ * The copy of one database into the bucket. Resumes the snapshot of an interrupted run, and retries once if StarRocks
+ * cancels a snapshot, for example after a change of leader.
  */
 export class DatabaseCopy {
   readonly database: Database;
-  /** null while no snapshot is on its way. */
+  /** null while no snapshot is in progress. */
   begun: Begun | null;
-  /** null before the end. */
+  /** The result; null until the copy has ended. */
   end: Copy | Failure | null = null;
-  /** For a person. */
+  /** The current activity, for the progress display. */
   doing = 'beginning';
-  /** That of a task which StarRocks repeats. */
+  /** The error of a task that StarRocks is retrying. */
   error: string | null = null;
-  /** It needs a snapshot, and no other job is in the way. */
+  /** Whether the database needs a snapshot and no other job blocks it. */
   isDue = false;
   readonly #to: ToBucket;
   #row: SqlRow | undefined;
   #tries = 0;
   #without: LeftOut | null = null;
 
-  /** @param begun by an interrupted run */
+  /** @param begun the snapshot that an interrupted run began, if any */
   constructor(database: Database, begun: Begun | null, to: ToBucket) {
     this.database = database;
     this.begun = begun;
@@ -96,7 +96,10 @@ export class DatabaseCopy {
     });
   }
 
-  /** Does what that row calls for. @param stillMs for how long no job has made progress */
+  /**
+   * Reacts to the row that `look` has read.
+   * @param stillMs for how long no job has made progress
+   */
   act(stillMs: number): Promise<void> {
     return this.#alone(() => (this.begun === null ? this.#awaitTurn(stillMs) : this.#follow(this.begun, stillMs)));
   }
@@ -109,7 +112,7 @@ export class DatabaseCopy {
     });
   }
 
-  /** A fault of this database alone ends its copy, and no other. */
+  /** Runs `work`. An error that concerns only this database ends its copy, and leaves the others running. */
   async #alone(work: () => Promise<void>): Promise<void> {
     if (this.end !== null) return;
     try {
@@ -132,7 +135,7 @@ export class DatabaseCopy {
     this.doing = `waiting until the backup ${other} has ended`;
     const why = this.#overdue(row, stillMs);
     if (why === null) return;
-    // Metadata from a backup holds the job of that backup, which never moves again.
+    // FE metadata restored from a backup contains that backup's own job, which stays pending for ever.
     if (state === 'PENDING' && begunAt(other) !== null) return this.#cancel();
     const hint = `If nobody needs it, run \`CANCEL BACKUP FROM ${this.database.name}\`, and back up again.`;
     throw notCopied(this.database, `the backup ${other} is in the way, and ${why}`, hint);
@@ -153,11 +156,11 @@ export class DatabaseCopy {
       return this.#again(overdue);
     }
     [this.doing, this.error] = [now.doing, now.error];
-    // From here on, the snapshot is complete, and only the bucket lacks it.
+    // After these states the snapshot is taken and only the upload remains, so count the rows now.
     if (!/^(PENDING|SNAPSHOTING)$/.test(row['State'] ?? '')) await this.#counted(begun);
   }
 
-  /** Returns why a job will not end although it shows no error; null if it may. */
+  /** Returns a reason if the job has stalled for too long, even without an error; otherwise null. */
   #overdue({ State: state = '' }: SqlRow, stillMs: number): string | null {
     const limitMs = (/^(SNAPSHOTING|UPLOADING)$/.test(state) ? WORK_TIMES : 1) * this.#to.pace.stillMs;
     return stillMs < limitMs ? null : `it has stayed in ${state} without progress for ${span(limitMs / 1000)}`;
@@ -185,7 +188,10 @@ export class DatabaseCopy {
     return rows;
   }
 
-  /** Only the snapshot itself tells which tables and versions it holds. @param absent the reason if it is not there */
+  /**
+   * Reads from the snapshot itself which tables and versions it holds.
+   * @param absent the reason to give if the bucket does not have the snapshot
+   */
   async #finish(begun: Begun, absent: string): Promise<void> {
     const { snapshot } = begun;
     const info = await readSnapshotInfo(this.#to.bucket, snapshot);
@@ -208,7 +214,10 @@ export class DatabaseCopy {
   }
 }
 
-/** @throws DeployError as soon as the run is cancelled; StarRocks goes on */
+/**
+ * Waits for one polling interval.
+ * @throws DeployError as soon as the run is cancelled; StarRocks' job continues
+ */
 export async function pause({ pollMs }: Pace, signal: AbortSignal, interrupted: Omit<Problem, 'host'>): Promise<void> {
   await sleep(pollMs, undefined, { signal }).catch(() => undefined);
   if (signal.aborted) throw new DeployError(interrupted);

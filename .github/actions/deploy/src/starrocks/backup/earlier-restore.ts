@@ -8,16 +8,17 @@ interface Seen {
   readonly sql: ClusterSql;
   readonly part: Part;
   readonly present: Present;
-  /** Of the database in the backup. */
+  /** The row counts that the backup recorded for this database. */
   readonly counts: RowCounts;
   /** Another cluster has made the backup, so its ids mean nothing here. */
   readonly isForeign: boolean;
 }
 
 /**
- * Looks for the RESTORE of an earlier run, which may have been killed before it checked the tables and gave them their rights.
- * @param plan under its own names
- * @returns the plan with the names that it got; null if this run is to begin one
+ * Looks for a RESTORE that an earlier run sent. That run may have been killed before it checked the tables and restored
+ * their grants.
+ * @param plan the plan with the original names
+ * @returns the plan with the names that the earlier run used; null if this run must start the restore
  */
 export async function begunBefore(plan: Restoring, seen: Seen): Promise<Restoring | null> {
   for (const one of seen.part.kind === 'all' ? [plan] : [beside(plan), plan]) if (await isBegun(one, seen)) return one;
@@ -35,14 +36,14 @@ async function isBegun(plan: Restoring, { sql, part, present, counts, isForeign 
   const partitions = await readPartitions(sql, plan.to);
   const compared = plan.tables.flatMap(({ from, to }) =>
     Object.entries(counts[from] ?? {}).map(([name, [version, , ids]]) => {
-      // The partition of a table without partitions has the name of the table.
+      // An unpartitioned table has one partition, named after the table.
       const now = partitions.get(to)?.get(name) ?? (name === from ? partitions.get(to)?.get(to) : undefined);
       return { isOriginal: !isForeign && now !== undefined && now.ids === ids, isUntouched: now?.version === version };
     }),
   );
-  // That job may have brought another table of the snapshot, or a copy. A restored partition has a new id.
+  // That job may have restored another table of the snapshot, or a copy. A restored partition has a new id.
   if (compared.some(({ isOriginal }) => isOriginal)) return false;
   if (part.kind === 'all' || state !== 'FINISHED') return isForeign || compared.length > 0;
-  // A write since then may be the mistake that this run is to make good.
+  // A write since that restore may be the very mistake that the user wants to undo, so restore again.
   return compared.length > 0 && compared.every(({ isUntouched }) => isUntouched);
 }

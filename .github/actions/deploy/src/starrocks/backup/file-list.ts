@@ -4,25 +4,25 @@ import { DeployError } from '../../error.ts';
 import type { BackupBucket } from './backup-bucket.ts';
 import type { FileList, StoredObject } from './manifest.ts';
 
-/** A snapshot, and the backup in whose folder its list lies. */
+/** A snapshot, and the backup whose folder holds its file list. */
 export interface Listed {
   readonly bucket: BackupBucket;
   readonly backup: string;
   readonly snapshot: string;
 }
 
-/** Objects of one part: about 4 MB of text. */
+/** About 4 MB of text. */
 const PART = 20_000;
 
-/** Returns its name in the folder of the backup. */
+/** Returns the name of a part of the file list, relative to the backup's folder. */
 const partName = (snapshot: string, at: number): string => `files/${snapshot}.${String(at).padStart(5, '0')}.tsv.gz`;
 
 const sha256Of = (bytes: Buffer): string => createHash('sha256').update(bytes).digest('hex');
 
 /**
  * Yields the objects that a snapshot has in the bucket now.
- * @param begin of their names
- * @throws DeployError E_STORAGE, also if they come in another order than that of S3: a comparison would miss them
+ * @param begin a prefix of their names
+ * @throws DeployError E_STORAGE, also if the listing is not sorted by name as in S3: a comparison would miss objects
  */
 export async function* presentObjects({ bucket, snapshot }: Listed, begin = ''): AsyncGenerator<StoredObject[]> {
   let last = '';
@@ -43,8 +43,9 @@ const UNORDERED = {
 } as const;
 
 /**
- * Writes the list of a snapshot's objects, with one part in memory: a line for each, with name, size and digest.
- * @param see is told of each object
+ * Writes the file list of a snapshot: one line for each object, with name, size and ETag. Holds only one part of the
+ * list in memory.
+ * @param see is called for each object
  */
 export async function writeFileList(
   listed: Listed,
@@ -59,7 +60,7 @@ export async function writeFileList(
     if (last === undefined) return;
     const packed = gzipSync(held.map(({ name, size, etag }) => `${name}\t${size}\t${etag}\n`).join(''), { level: 1 });
     await bucket.write(`${backup}/${partName(snapshot, parts.length)}`, packed);
-    // A part of a longer text would keep all of that in memory.
+    // Copy the name: a substring would keep the whole response in memory.
     parts.push({ last: Buffer.from(last).toString(), sha256: sha256Of(packed) });
     held = [];
   };
@@ -77,8 +78,8 @@ export async function writeFileList(
 }
 
 /**
- * Yields the objects of a list, part by part; for a part that is missing or has changed, its name.
- * @param begin of their names
+ * Yields the objects of a file list, part by part. For a missing or changed part, yields the part's name instead.
+ * @param begin a prefix of their names
  */
 export async function* listedObjects(
   { bucket, backup, snapshot }: Listed,

@@ -17,30 +17,30 @@ export interface StoredObject {
   readonly etag: string;
 }
 
-/** All objects of a snapshot. They may be millions, so the list lies in parts beside the manifest. */
+/** The list of a snapshot's objects. There may be millions, so it is stored in parts next to the manifest. */
 export interface FileList {
   readonly objects: number;
   readonly bytes: number;
-  /** In the order of the names; each with the name of its last object. */
+  /** Sorted by object name. `last` is the name of a part's last object. */
   readonly parts: readonly { readonly last: string; readonly sha256: string }[];
-  /** By table, what the names of its objects begin with. */
+  /** By table, the prefix of its objects' names. */
   readonly folders: Readonly<Record<string, string>>;
   /** Files that were missing already when the run listed the snapshot. */
   readonly gaps: readonly Loss[];
 }
 
-/** Objects that the bucket does not have as they were written. */
+/** Objects that are missing from the bucket or have changed. */
 export interface Loss {
-  /** The table that needs them; null if all do. */
+  /** The table that needs these objects; null if every table does. */
   readonly table: string | null;
   readonly count: number;
-  /** A clause about the first. */
+  /** A clause that describes the first of them. */
   readonly first: string;
 }
 
 /** The data of one database in a backup. */
 export interface CopiedDatabase {
-  /** The snapshot in StarRocks' repository. RESTORE needs both. */
+  /** The snapshot in StarRocks' repository. RESTORE needs both its name and `timestamp`. */
   readonly snapshot: string;
   readonly timestamp: string;
   /** The moment of the data, ISO 8601. */
@@ -53,16 +53,14 @@ export interface CopiedDatabase {
 /** The format that this release writes. */
 export const FORMAT = 2;
 
-/**
- * A backup. It is written last: without it, there is no backup, whatever else the bucket holds.
- */
+/** Describes a backup. It is written last: without it there is no backup, whatever else the bucket holds. */
 export interface Manifest {
-  /** 1 knows neither its files nor the id of its cluster. */
+  /** Format 1 has no file lists and no cluster id. */
   readonly format: 1 | typeof FORMAT;
   /** The folder of the backup: when it was begun, as `20261224T010000Z`. */
   readonly name: string;
   readonly cluster: string;
-  /** ClusterId of SHOW FRONTENDS: a cluster that is founded anew has the same name, and another id. */
+  /** ClusterId of SHOW FRONTENDS. A re-created cluster has the same name but another id. */
   readonly cluster_id?: string;
   /** The StarRocks release that wrote it. */
   readonly release: string;
@@ -86,24 +84,27 @@ export interface Missing {
   readonly why: string;
 }
 
-/** Why nobody may rely on a backup. */
+/** The reason why a backup cannot be trusted. */
 export interface Damage {
   /** A clause. */
   readonly why: string;
-  /** `check`: it ends when the objects are back. `restore`: it stays. `manifest`: no run has noted it yet. */
+  /**
+   * How the damage was found. `check`: by a file check; it clears when the objects are back. `restore`: by a restore;
+   * it is permanent. `manifest`: while reading the manifest; no run has recorded it yet.
+   */
   readonly by: 'check' | 'restore' | 'manifest';
 }
 
 /** A backup in the bucket. */
 export interface Backup extends Manifest {
-  /** Data of it has come back with all its rows. */
+  /** A restore from this backup has returned all expected rows. */
   readonly proven: boolean;
   readonly damaged?: Damage;
-  /** Another cluster of the same name has made it. Only `withOwners` can tell. */
+  /** Another cluster of the same name made this backup. Only `markForeignBackups` sets this. */
   readonly foreign?: true;
 }
 
-/** Returns what is wrong with a backup, as a clause; null if nothing is known to be. */
+/** Returns a clause that says what is wrong with a backup; null if no flaw is known. */
 export function flawOf({ damaged, missing }: Backup): string | null {
   if (damaged !== undefined) return `is damaged: ${damaged.why}`;
   const lacking = missing.map(({ what }) => what);
@@ -117,17 +118,17 @@ export const goodBackups = (all: readonly Backup[]): Backup[] =>
 /** Names of the objects in the folder of a backup. */
 export const OBJECTS = {
   ...{ manifest: 'manifest.json', definitions: 'definitions.sql', rows: 'rows.json' },
-  /** Users, grants, views and the like, as data. Format 1 has `definitions` in its place. */
+  /** Users, grants, views and the like, as JSON. Format 1 has definitions.sql instead. */
   catalog: 'definitions.json',
-  /** Tells that the manifest was lost or changed, and what it said. */
+  /** A second copy of the manifest, which reveals and replaces a lost or changed one. */
   copy: 'manifest.copy.json',
-  /** Comes after the manifest, and so tells a backup that has lost both from a run that was interrupted. */
+  /** Written after the manifest. It distinguishes a backup that lost both manifests from an interrupted run. */
   done: 'done',
-  /** Is there while nobody may rely on the backup. */
+  /** Exists while the backup is marked as damaged. */
   damaged: 'damaged.json',
-  /** The beginning of the names of several objects. */
+  /** The name prefix of the parts of the metadata archive. */
   metadata: 'metadata.tar.gz.enc',
-  /** Is there once data has come back with all its rows. */
+  /** Exists once a restore has returned all expected rows. */
   proof: 'proof.json',
   /** The manifest of a backup that is being deleted. */
   deleted: 'deleted.json',
@@ -147,7 +148,7 @@ export const snapshotsOf = ({ databases }: Manifest): string[] =>
 /** Repositories have names without hyphens. */
 export const repositoryName = (cluster: string): string => `backup_${cluster.replaceAll('-', '_')}`;
 
-/** Stands for a manifest that is lost with its copy. Nobody knows what the backup held. */
+/** Replaces a manifest that is lost along with its copy. The contents of that backup are unknown. */
 export const lostManifest = (name: string): Manifest => ({
   ...{ format: FORMAT, name, cluster: '', release: '', repository: '' },
   ...{ databases: {}, objects: [], missing: [] },

@@ -2,23 +2,23 @@ import { escape as quoted } from 'mysql2';
 import { bytes } from '../../world/gates.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 
-/** Tells one state of the rows of a partition from every other. */
+/** Identifies one state of a partition's rows. */
 export interface Version {
-  /** Each load makes a new one; the first is 1. */
+  /** Starts at 1, and rises with each load. */
   readonly version: number;
-  /** INSERT OVERWRITE and TRUNCATE put a new partition in the place of the old one, whose version may be the same. */
+  /** The partition's ids. INSERT OVERWRITE and TRUNCATE replace a partition with one that may have the same version. */
   readonly ids: string;
 }
 
 export interface Partition extends Version {
-  /** Of one replica, as the BEs have reported it: 0 for some minutes after the first load. */
+  /** The size of one replica as the BEs reported it: 0 for some minutes after the first load. */
   readonly bytes: number;
 }
 
-/** By table and name. */
+/** By table name, then by partition name. */
 export type Partitions = ReadonlyMap<string, ReadonlyMap<string, Partition>>;
 
-/** A table with partitions by an expression has this one too, which never holds a row. */
+/** A table with expression partitioning also has this partition, which never holds a row. */
 export const SHADOW = '$shadow_automatic_partition';
 
 interface Part {
@@ -26,7 +26,7 @@ interface Part {
   readonly version: number;
 }
 
-/** Returns the version of a partition from those of its parts: one that grows gets several. */
+/** Combines the versions of a partition's sub-partitions. A growing partition gets several of them. */
 export const joined = (parts: readonly Part[]): Version => ({
   version: parts.reduce((sum, { version }) => sum + version - 1, 1),
   ids: parts
@@ -35,7 +35,7 @@ export const joined = (parts: readonly Part[]): Version => ({
     .join(' '),
 });
 
-/** Returns the partitions of a database, without temporary ones; none if StarRocks does not tell. */
+/** Returns the partitions of a database, without temporary ones; empty if StarRocks does not answer. */
 export async function readPartitions(sql: ClusterSql, database: string): Promise<Partitions> {
   const rows = await sql.ask(
     `SELECT TABLE_NAME, PARTITION_NAME, PARTITION_ID, VISIBLE_VERSION, DATA_SIZE, REPLICATION_NUM, IS_TEMP FROM information_schema.partitions_meta WHERE DB_NAME = ${quoted(database)} ORDER BY PARTITION_ID`,

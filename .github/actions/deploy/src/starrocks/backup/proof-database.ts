@@ -11,26 +11,26 @@ import { readPresent } from './restore-database.ts';
 interface Means {
   readonly sql: ClusterSql;
   readonly bucket: BackupBucket;
-  /** How often a run that lives says so. */
+  /** The interval between a run's heartbeats. */
   readonly beatMs: number;
 }
 
-/** Says in the bucket who has made a database, and which tables came into it. */
+/** A record in the bucket that says that a run created a proof database, and which tables it restored there. */
 interface Note {
   readonly tables: readonly string[];
-  /** Changes while the run lives. */
+  /** A counter that rises while the run is alive. */
   readonly beat: number;
 }
 
 const FOLDER = 'proofs/';
 const noteOf = (database: string): string => `${FOLDER}${database}.json`;
 
-/** Whether this is a database in which a backup proves itself. Nobody else chooses such a name. */
+/** Whether this is a temporary database for proving a backup. No user would choose such a name. */
 export const isProofDatabase = (name: string): boolean => /^backup_proof_[0-9a-f]{24}$/.test(name);
 
 /**
- * Does the work in a database of its own, and deletes that and these tables afterwards.
- * @returns also why the database is still there; null if it is gone
+ * Runs `work` in a new temporary database, then drops `tables` and the database.
+ * @returns the result, and in `left` the reason why the database could not be dropped, or null
  */
 export async function inProofDatabase<T>(
   tables: readonly string[],
@@ -40,7 +40,7 @@ export async function inProofDatabase<T>(
   const { sql, bucket, beatMs } = means;
   const database = `backup_proof_${randomBytes(12).toString('hex')}`;
   const tell = (beat: number) => bucket.write(noteOf(database), JSON.stringify({ tables, beat } satisfies Note));
-  // Without this note, no later run would delete the database.
+  // Without this record, no later run would drop the database.
   await tell(0);
   let beat = 0;
   let told: Promise<unknown> = Promise.resolve();
@@ -65,10 +65,13 @@ export async function inProofDatabase<T>(
   }
 }
 
-/** Beats without a sign of life, after which a run is dead. */
+/** After this many missed heartbeats, a run counts as dead. */
 const PATIENCE = 4;
 
-/** Deletes the databases that killed runs have left. @returns why some are still there */
+/**
+ * Drops the proof databases that killed runs left behind.
+ * @returns a sentence for each one that could not be dropped
+ */
 export async function removeLeftProofs(means: Means, doing: (what: string) => void): Promise<string[]> {
   const { bucket, beatMs } = means;
   const before = await notes(bucket);
@@ -92,7 +95,7 @@ async function notes(bucket: BackupBucket): Promise<ReadonlyMap<string, string>>
   return found;
 }
 
-/** @returns why it is still there; null if it is gone */
+/** @returns the reason why the database could not be dropped; null if it is gone */
 async function removed(database: string, tables: readonly string[], { sql, bucket }: Means): Promise<string | null> {
   const name = sqlName(database);
   const present = async () => (await readPresent(sql)).get(database);
@@ -104,7 +107,7 @@ async function removed(database: string, tables: readonly string[], { sql, bucke
       for (const table of tables) await sql.query(`DROP TABLE IF EXISTS ${name}.${sqlName(table)} FORCE`);
       const others = (await present()) ?? [];
       if (others.length > 0) return `The database ${database} stays, because somebody has made ${others[0]} in it.`;
-      // Without FORCE: what somebody makes there in this moment can be recovered.
+      // Without FORCE, so that a table that somebody creates there at this moment can be recovered.
       await sql.query(`DROP DATABASE IF EXISTS ${name}`);
     }
     await bucket.remove(noteOf(database));

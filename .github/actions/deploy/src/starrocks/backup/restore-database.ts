@@ -21,22 +21,22 @@ export interface ToRestore extends Pick<Copying, 'sql' | 'repository' | 'underLo
 export interface Restored {
   /** By the name of the restored table. */
   readonly tables: ReadonlyMap<string, Compared>;
-  /** By the same name, the kinds of expiry that were switched off. */
+  /** The kinds of expiry that were switched off, by the name of the restored table. */
   readonly held: ReadonlyMap<string, Expiry>;
-  /** Those that go on. */
+  /** The kinds of expiry that StarRocks refused to switch off. */
   readonly notHeld: readonly Refused[];
 }
 
 /**
- * Brings tables back and compares them with the backup.
- * @param counts of the database in the backup
- * @throws DeployError E_ROWS_LOST if StarRocks misses a file, otherwise E_RESTORE
+ * Restores tables and compares them with the backup.
+ * @param counts the row counts that the backup recorded for this database
+ * @throws DeployError E_ROWS_LOST if a file is missing from the bucket, otherwise E_RESTORE
  */
 export async function restoreDatabase(plan: Restoring, counts: RowCounts, to: ToRestore): Promise<Restored> {
   const { sql, underLock } = to;
   await underLock(async () => {
     await sql.query(`CREATE DATABASE IF NOT EXISTS ${sqlName(plan.to)}`);
-    // Hours may have passed since the plan, and a restore writes over what it finds.
+    // Hours may have passed since planning, and RESTORE overwrites existing tables.
     const there = (await readPresent(sql)).get(plan.to) ?? [];
     const taken = plan.isWhole ? there : plan.tables.map(table => table.to).filter(name => there.includes(name));
     if (taken[0] !== undefined) throw notRestored(plan, `somebody has made ${plan.to}.${taken[0]} meanwhile`);
@@ -64,7 +64,7 @@ export async function finishRestore(plan: Restoring, counts: RowCounts, to: ToRe
   return { tables: new Map(tables), ...expiry };
 }
 
-/** Returns all tables and views of all databases: a restore writes over any of them. */
+/** Returns all tables and views of all databases. RESTORE would overwrite any of them. */
 export async function readPresent(sql: Cluster): Promise<Present> {
   const found = new Map<string, readonly string[]>();
   for (const { DbId: id = '', DbName: name = '' } of await sql.query(DATABASES)) {
@@ -97,7 +97,7 @@ function restoreStatement(plan: Restoring, { repository, replicas }: ToRestore):
   ].join(' ');
 }
 
-/** StarRocks would delete partitions that are older than the table keeps them, minutes after they came back. */
+/** Without this, StarRocks would delete the partitions beyond the table's retention minutes after the restore. */
 async function hold(sql: ClusterSql, plan: Restoring): Promise<Pick<Restored, 'held' | 'notHeld'>> {
   const held = new Map<string, Expiry>();
   const notHeld: Refused[] = [];

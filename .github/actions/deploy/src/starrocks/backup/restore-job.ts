@@ -11,7 +11,7 @@ export interface RestoreFailure {
   readonly why: string;
 }
 
-/** BEs say this about a data file, a whole tablet, a header, and a file of changed columns. They would try for ever. */
+/** The BEs' errors for a missing data file, tablet, header, or file of changed columns. They would retry for ever. */
 const LOST =
   /No such file or directory|get nothing from remote path|fail to find header or meta file|file: \S+ does not exist/;
 

@@ -6,42 +6,42 @@ import type { CopiedDatabase, Manifest } from './manifest.ts';
 /** The names of all tables and views that the cluster has now, by database. */
 export type Present = ReadonlyMap<string, readonly string[]>;
 
-/** Its name in the backup, and the new one. */
+/** A table's name in the backup, and the name that it is restored under. */
 interface RestoredTable {
   readonly from: string;
   readonly to: string;
-  /** Without it, the whole table comes back. */
+  /** If absent, the whole table is restored. */
   readonly partition?: string;
 }
 
-/** One RESTORE. It never writes over a table. */
+/** The plan for one RESTORE statement. It never overwrites a table. */
 export interface Restoring extends Pick<CopiedDatabase, 'snapshot' | 'timestamp' | 'as_of'> {
   /** The database in the backup. */
   readonly from: string;
-  /** Where it comes back. */
+  /** The database that it is restored into. */
   readonly to: string;
   readonly tables: readonly RestoredTable[];
-  /** The database comes back as it was, with its views and functions. */
+  /** The whole database is restored, with its views and functions. */
   readonly isWhole: boolean;
 }
 
-/** The part of a backup that a person has named. */
+/** The part of a backup that the user asks to restore. */
 export type Part =
-  /** With users and all else that is of the cluster. `databases`: null for every one. */
+  /** Includes users and all other cluster-wide definitions. `databases` is null for every database. */
   | { readonly kind: 'all'; readonly databases: readonly string[] | null }
   | { readonly kind: 'database'; readonly database: string }
   | { readonly kind: 'table'; readonly database: string; readonly table: string };
 
-/** Means every database, with users, grants and views, on an empty cluster. */
+/** The argument that restores every database, with users, grants and views, onto an empty cluster. */
 export const ALL = 'all';
 
-/** A table or database that comes back beside another one has this behind its name. */
+/** The suffix of a table or database that is restored next to an existing one. */
 export const BESIDE = '_restored';
 
 /**
- * @param what `all`, a database, or a table as `sales.orders`; a name may stand between backquotes, as in SQL
- * @param databases the choice for `all`
- * @throws DeployError E_INPUT for a choice beside another name
+ * @param what `all`, a database, or a table as `sales.orders`; names may be in backquotes, as in SQL
+ * @param databases the value of `--databases`
+ * @throws DeployError E_INPUT if `databases` is given with anything but `all`
  */
 export function readPart(what: string, databases: readonly string[] | null = null): Part {
   if (what === ALL) return { kind: 'all', databases };
@@ -59,7 +59,7 @@ export function readPart(what: string, databases: readonly string[] | null = nul
 
 const unquoted = (name: string): string => /^`(.+)`$/s.exec(name)?.[1]?.replaceAll('``', '`') ?? name;
 
-/** `all`, `sales` or `sales.orders` */
+/** Returns `all`, `sales` or `sales.orders`. */
 export const partName = (part: Part): string =>
   part.kind === 'all' ? ALL : part.kind === 'database' ? part.database : `${part.database}.${part.table}`;
 
@@ -67,9 +67,9 @@ export const hasDatabase = (part: Part, name: string): boolean =>
   part.kind === 'all' ? (part.databases?.includes(name) ?? true) : part.database === name;
 
 /**
- * Returns the restores that bring a part back under its own names.
+ * Returns the plans that restore a part of a backup under its original names.
  * @param withoutData databases of which the backup has only definitions
- * @throws DeployError E_RESTORE if the backup does not have it
+ * @throws DeployError E_RESTORE if the backup lacks the part
  */
 export function asItWas(part: Part, { name, databases }: Manifest, withoutData: readonly string[] = []): Restoring[] {
   const copies = Object.entries(databases);
@@ -94,7 +94,7 @@ export function asItWas(part: Part, { name, databases }: Manifest, withoutData: 
     }));
 }
 
-/** Returns the same restore under the names that it gets if its own are taken. */
+/** Returns the same plan with the names to use when the original names are taken. */
 export const beside = (plan: Restoring): Restoring =>
   plan.isWhole
     ? { ...plan, to: `${plan.to}${BESIDE}`, isWhole: false }
@@ -104,8 +104,8 @@ export const isBeside = ({ from, to, tables }: Restoring): boolean =>
   from !== to || tables.some(table => table.from !== table.to);
 
 /**
- * Decides where data comes back: under its own name if that is free, otherwise beside what is there.
- * @param plans of `asItWas`, without those that an earlier run has brought back
+ * Decides where data is restored: under its original name if that is free, otherwise as a copy with a suffix.
+ * @param plans from `plansUnderOriginalNames`, without those that an earlier run has restored
  * @throws DeployError E_RESTORE if no name is free
  */
 export function planRestore(part: Part, plans: readonly Restoring[], present: Present): Restoring[] {
@@ -131,8 +131,9 @@ export function planRestore(part: Part, plans: readonly Restoring[], present: Pr
 }
 
 /**
- * StarRocks keeps what was dropped for a day. Only late releases show that bin, and 4.1 fails to once it holds a database.
- * @returns null if the part is there
+ * Suggests RECOVER, because StarRocks keeps dropped objects for a day. It does not check the recycle bin: only recent
+ * releases show it, and 4.1 fails to once it holds a database.
+ * @returns null if the database or table exists
  */
 export function recoverAdvice(part: Part, present: Present): string | null {
   if (part.kind === 'all') return null;
@@ -145,7 +146,7 @@ export function recoverAdvice(part: Part, present: Present): string | null {
 
 const refuse = (message: string, hint: string): DeployError => new DeployError({ code: 'E_RESTORE', message, hint });
 
-/** Returns the table that has a restored one beside it, as `sales.orders`; null if this restore brings none. */
+/** Returns the table, as `sales.orders`, of which this plan restores a copy; null if it restores no copy of a table. */
 export const besideOf = ({ from, tables }: Restoring): string | null => {
   const [table] = tables;
   return table === undefined || table.from === table.to ? null : `${from}.${table.from}`;

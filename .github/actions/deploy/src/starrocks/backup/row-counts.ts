@@ -2,22 +2,23 @@ import { sqlName } from '../quoting.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 import { readPartitions, type Version } from './partitions.ts';
 
-/** The version of a partition's data, how many rows it has, and what tells it from a later one of the same name. */
+/**
+ * A partition's version, its number of rows, and the ids that distinguish it from a later partition of the same name.
+ */
 export type Counted = readonly [version: number, rows: number, ids?: string];
 
 /** By table and partition. */
 export type RowCounts = Readonly<Record<string, Readonly<Record<string, Counted>>>>;
 
-/** Partitions of one statement. */
 const AT_ONCE = 50;
-/** A version that no load has changed. */
+/** The version of a partition that was never loaded into. */
 const EMPTY = 1;
-/** Statements without an answer, after which the rest of a database is not counted. */
+/** After this many unanswered queries, the rest of the database is not counted. */
 const PATIENCE = 3;
 
 /**
- * Counts the rows of a database, so that a restore can prove that all came back: a restored partition has the version that
- * it had in the backup. Leaves out what is written meanwhile, and what cannot be counted within the limit of a query.
+ * Counts the rows of each partition, so that a restore can be verified: a restored partition keeps the version that it
+ * had in the backup. Omits partitions that are written to meanwhile, or whose count times out.
  */
 export async function countRows(sql: ClusterSql, name: string, tables: readonly string[]): Promise<RowCounts> {
   const before = await readPartitions(sql, name);
@@ -44,7 +45,10 @@ export async function countRows(sql: ClusterSql, name: string, tables: readonly 
   return unchanged(Object.fromEntries(counted), await readPartitions(sql, name));
 }
 
-/** Names stay out of the answer, because they may have any character. @param partitions null for the whole table */
+/**
+ * The result numbers the partitions, because their names may contain any character.
+ * @param partitions a null entry counts the whole table
+ */
 export const countStatement = (database: string, table: string, partitions: readonly (string | null)[]): string =>
   partitions
     .map(
@@ -53,11 +57,11 @@ export const countStatement = (database: string, table: string, partitions: read
     )
     .join(' UNION ALL ');
 
-/** Whether nobody has written to a partition since it was counted, or made another one of its name. */
+/** Whether a partition has been neither written to nor replaced since it was counted. */
 export const isUnchanged = (now: Version | undefined, [version, , ids]: Counted): boolean =>
   now !== undefined && now.version === version && now.ids === ids;
 
-/** Returns the counts that hold for these partitions, by table and name. */
+/** Returns the counts that are still valid for the partitions in `now`. */
 export const unchanged = (counted: RowCounts, now: ReadonlyMap<string, ReadonlyMap<string, Version>>): RowCounts =>
   Object.fromEntries(
     Object.entries(counted).map(([table, rows]) => [

@@ -11,7 +11,9 @@ interface Sizes {
   readonly table: { bytes: number };
 }
 
-/** Returns the sizes in a snapshot by the id of a partition. The cluster may hold much less by now, or not know yet. */
+/**
+ * Returns the sizes in a snapshot by partition id. The live cluster's sizes may be much smaller, or not yet reported.
+ */
 async function sizesIn(bucket: BackupBucket, snapshot: string): Promise<ReadonlyMap<string, Sizes>> {
   const tables = new Map<string, Sizes['table']>();
   const found = new Map<string, Sizes>();
@@ -48,7 +50,7 @@ export async function samplesOf(
         const [, rows, ids = ''] = counted;
         const parts = ids.split(' ').map(id => sizes.get(id));
         if (rows === 0 || !parts.every(part => part !== undefined)) continue;
-        // The only partition of a table without partitions has the name of the table, and then all of the table comes back.
+        // An unpartitioned table has one partition, named after the table. The whole table is restored then.
         const partition = name === table ? null : name;
         const bytes = parts.reduce((sum, part) => (partition === null ? part.table.bytes : sum + part.partition), 0);
         found.push({ database, table, partition, bytes, unchanged: isUnchanged(now.get(table)?.get(name), counted) });

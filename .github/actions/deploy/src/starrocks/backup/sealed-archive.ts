@@ -10,7 +10,7 @@ import { DeployError } from '../../error.ts';
  */
 export interface Sealed {
   readonly parts: number;
-  /** Of the archive itself. Only a holder of the key can make other objects that give the same. */
+  /** The hash of the unencrypted archive. Only a holder of the key can forge objects that match it. */
   readonly sha256: string;
 }
 
@@ -19,7 +19,7 @@ export interface Place {
     write(name: string, content: Buffer): Promise<void>;
     readBytes(name: string): Promise<Buffer>;
   };
-  /** Its objects have this name, a dot and a number. */
+  /** The archive's objects are named `name`, a dot and a number. */
   readonly name: string;
   readonly key: string;
 }
@@ -37,7 +37,9 @@ function keyAndVector(key: string, salt: Buffer): [Buffer, Buffer] {
   return [derived.subarray(0, 32), derived.subarray(32)];
 }
 
-/** Writes an archive of any size, with one object in memory. @throws what the archive or the bucket throws */
+/**
+ * Encrypts and uploads an archive of any size, with one object in memory. Passes on errors of the archive or bucket.
+ */
 export async function seal(archive: AsyncIterable<Buffer>, { bucket, name, key }: Place): Promise<Sealed> {
   const salt = randomBytes(SALT_BYTES);
   const hash = createHash('sha256');
@@ -79,7 +81,7 @@ export async function* unseal({ parts, sha256 }: Sealed, { bucket, name, key }: 
   };
   const decipher: Transform = createDecipheriv(CIPHER, ...keyAndVector(key, first.subarray(SALTED.length, start)));
   const plain = createGunzip();
-  // Every error also ends the reading below.
+  // Any error here also surfaces in the loop below.
   pipeline(Readable.from(downloaded(), { highWaterMark: 1 }), decipher, plain).catch(() => undefined);
   const hash = createHash('sha256');
   try {

@@ -12,7 +12,7 @@ interface InfoPartition {
 
 /** StarRocks' `__info` file, which says what a snapshot holds (BackupJobInfo.toJson). It names no file. */
 export interface SnapshotInfo {
-  /** Of the database. */
+  /** The id of the database. */
   readonly id: number;
   /** Tables and views. */
   readonly backup_objects: ByName<{ readonly id: number; readonly partitions: ByName<InfoPartition> }>;
@@ -51,7 +51,7 @@ export async function readSnapshotInfo(
   }
 }
 
-/** A partition that has grown has several parts, each with its id and version. Older releases list none for the others. */
+/** Returns the sub-partitions of a partition that has grown. Older releases list none for other partitions. */
 function partsOf(partition: InfoPartition): InfoPartition[] {
   const parts = Object.values(partition.subPartitions ?? {});
   return parts.length === 0 ? [partition] : parts;
@@ -67,10 +67,10 @@ export const versionsIn = ({ backup_objects }: SnapshotInfo): ReadonlyMap<string
   );
 
 /**
- * An FE that does not run with UTF-8 writes `?` for each character beyond ASCII. StarRocks cannot restore such a snapshot
- * as a whole, and no table of it if two names have become the same.
- * @param tables that it should hold
- * @returns those with a spoilt name of their own, of a partition or of a rollup; null if no name is spoilt, nor that of a view
+ * Finds names that an FE without UTF-8 has garbled: it writes `?` for each non-ASCII character. StarRocks cannot
+ * restore such a snapshot as a whole, nor any of its tables if two names have become equal.
+ * @param tables the tables that the snapshot should hold
+ * @returns the tables with a garbled table, partition or rollup name; null if no name is garbled, not even a view's
  */
 export function spoiltTables({ backup_objects }: SnapshotInfo, tables: readonly string[]): string[] | null {
   const isSpoilt = (name: string): boolean => /[?\ufffd]/.test(name) && !tables.includes(name);

@@ -3,11 +3,11 @@ import type { SqlRow } from '../rows.ts';
 
 export interface Database {
   readonly name: string;
-  /** In SHOW PROC '/dbs'. */
+  /** The id in SHOW PROC '/dbs'. */
   readonly id: string;
 }
 
-/** StarRocks gives up a job after so long. Its own limit of a day is too short for a large database. */
+/** The timeout of backup and restore jobs. StarRocks' default of one day is too short for a large database. */
 export const JOB_LIMIT_SECONDS = 3 * 86_400;
 
 /** Snapshots that hold only chosen tables of a database end with this. */
@@ -26,10 +26,10 @@ export function begunAt(snapshot: string): Date | null {
 }
 
 export type Progress =
-  /** `error`: of a task that StarRocks repeats. */
+  /** `error` is the error of a task that StarRocks is retrying. */
   | { readonly kind: 'running'; readonly doing: string; readonly error: string | null }
   | { readonly kind: 'finished' }
-  /** StarRocks gave up; another try may succeed. `hangs`: it would go on without success until its limit. */
+  /** `cancelled`: StarRocks gave up, and a retry may succeed. `hangs`: the job would keep failing until its timeout. */
   | { readonly kind: 'cancelled' | 'hangs'; readonly why: string };
 
 const DOING: Readonly<Record<string, string>> = {
@@ -40,8 +40,8 @@ const DOING: Readonly<Record<string, string>> = {
 };
 
 /**
- * @param job its row of SHOW BACKUP or SHOW RESTORE
- * @param isStill nothing in the row has changed for so long that something must be wrong if there is a sign of it
+ * @param job the job's row of SHOW BACKUP or SHOW RESTORE
+ * @param isStill the row has been unchanged for so long that any sign of an error counts as a hang
  */
 export function progressOf(job: SqlRow, isStill: boolean): Progress {
   const { State: state = '', Status: status = '' } = job;
@@ -72,7 +72,7 @@ export function taskErrors(job: SqlRow): string[] {
   return [...errors].flatMap(([, task = '', text = '']) => (unfinished.has(task) ? [text] : []));
 }
 
-/** `[NOT_FOUND, msg: table orders does not exist]` */
+/** Extracts the message from a status such as `[NOT_FOUND, msg: table orders does not exist]`. */
 const reasonOf = (status: string): string => /msg: (.+?)\.?\]$/s.exec(status)?.[1] ?? status;
 
 /** Returns the columns of a row that change while a job makes progress. */

@@ -5,11 +5,11 @@ import type { RowCounts } from './row-counts.ts';
 import { readSnapshotInfo, versionsIn } from './snapshot-info.ts';
 
 /**
- * Lists the objects of a snapshot, and writes the list into the folder of its backup. The list cannot know what was lost
- * before, so it is compared with the tablets that StarRocks has copied, and with the rows that they had.
+ * Lists the objects of a snapshot, and writes the list into its backup's folder. The list cannot reveal files that were
+ * lost earlier, so it is also compared with the tablets that StarRocks copied and with their row counts.
  */
 export async function listSnapshot(listed: Listed, counts: RowCounts): Promise<FileList> {
-  /** By id, whether it has a file of rows. */
+  /** By tablet id: whether the tablet has a data file. */
   const tablets = new Map<number, boolean>();
   let hasMeta = false;
   const list = await writeFileList(listed, ({ name }) => {

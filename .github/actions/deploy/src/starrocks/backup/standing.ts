@@ -1,17 +1,17 @@
 import { type Choice, covers } from './chosen-databases.ts';
 import { type Backup, flawOf, goodBackups } from './manifest.ts';
 
-/** How a cluster stands with its backups: what `status` and the alerts go by. */
+/** The state of a cluster's backups, which `status` and the alerts report. */
 export interface Standing {
-  /** Those that count, the newest first. */
+  /** The complete and undamaged backups, the newest first. */
   readonly good: readonly Backup[];
-  /** The newest backup, if it does not count. */
+  /** The newest backup, if it is damaged or incomplete. */
   readonly flawed: { readonly backup: Backup; readonly flaw: string } | null;
 }
 
 /**
  * @param all the newest first
- * @param wanted by cluster.yaml: a backup that somebody has made of fewer databases is neither good nor flawed
+ * @param wanted the databases that cluster.yaml chooses; a backup of fewer databases is ignored
  */
 export function standingOf(all: readonly Backup[], wanted: Choice): Standing {
   const own = all.filter(one => one.foreign !== true && covers(one.chosen, wanted));

@@ -2,8 +2,8 @@ import { covers } from './chosen-databases.ts';
 import { type Backup, goodBackups } from './manifest.ts';
 
 /**
- * Returns the backups that nobody needs any more: those of this cluster for which `keep` newer ones can stand. One that lacks
- * a table or is damaged stands for none, because an older one may have the last copy. Nor does that of an empty cluster.
+ * Returns this cluster's backups that `keep` newer ones replace. An incomplete, damaged or empty backup replaces none,
+ * because an older one may hold the last copy of a table. The newest proven backup always stays.
  * @param all the newest first
  */
 export function surplus(all: readonly Backup[], keep: number): Backup[] {

@@ -10,7 +10,7 @@ import { type Expiry, readSettings, settingChanges, type TableSettings } from '.
 import { BESIDE, readPart } from './restore-plan.ts';
 import { countStatement } from './row-counts.ts';
 
-/** The old table stays with this behind its name. */
+/** The suffix under which the old table is kept. */
 export const REPLACED = '_replaced';
 
 interface Table {
@@ -22,19 +22,19 @@ interface Table {
 interface Swapped {
   /** How many privileges the restored table got. */
   readonly grants: number;
-  /** Of the old table. The restored one has none. */
+  /** The expiry settings of the old table. Expiry is switched off on the restored one. */
   readonly expiry: Expiry;
   /** A sentence about each setting of the old table that the restored one did not get. */
   readonly undone: readonly string[];
 }
 
-/** The swap comes last, so clients never meet the table without their rights. */
+/** Grants first and swaps last, so that clients never find the table without their privileges. */
 export async function exchange(sql: ClusterSql, table: Table, restored: string): Promise<Swapped> {
   const { database, name } = table;
   const kept = `${name}${REPLACED}`;
   const ids = await idsOf(sql, table);
   const id = ids.get(restored);
-  // Rights belong to the id of a table, and stay with it under any name. So does its place in a colocation group.
+  // Grants and colocation belong to a table's id, and follow it through a rename.
   const grants = (await readAccounts(sql)).grants.filter(grant => isOnTable(grant, database, name));
   for (const grant of grants) await sql.query(grantStatement({ ...grant, on: { ...grant.on, name: restored } }));
   const settingsOf = (of: string): Promise<TableSettings> =>
@@ -42,7 +42,7 @@ export async function exchange(sql: ClusterSql, table: Table, restored: string):
   const [{ colocation, expiry }, now] = [await settingsOf(name), await settingsOf(restored)];
   const refused = await send(sql, settingChanges({ ...now, colocation }, now));
   const give = async (to: string, statement: string): Promise<void> => {
-    // A swap that arrives twice would take itself back, so only the id tells whether a lost answer was a yes.
+    // A repeated swap would undo itself, so send it once. If the answer is lost, the id shows whether it worked.
     const failure = await sql.once(statement).then(
       () => null,
       error => error,
@@ -88,7 +88,7 @@ export async function rowsOf(sql: ClusterSql, database: string, name: string): P
   return row === undefined ? 'rows that nobody could count' : plural(Number(row['found']), 'row');
 }
 
-/** A routine load knows its table by the id. */
+/** A routine load refers to its table by id, so it keeps writing into the old table after a swap. */
 export async function loadsInto(sql: ClusterSql, { database, name }: Table): Promise<string[]> {
   const jobs = (await sql.ask(`SHOW ROUTINE LOAD FROM ${sqlName(database)}`)) ?? [];
   return jobs

@@ -6,7 +6,7 @@ import type { Choice } from './chosen-databases.ts';
 import { begunIn, isBackupName } from './manifest.ts';
 import { JOB_LIMIT_SECONDS } from './snapshot-job.ts';
 
-/** A backup that has no manifest yet. With this, the next run completes it. */
+/** The record of a backup that has no manifest yet, from which the next run completes it. */
 export interface Unfinished {
   readonly name: string;
   readonly cluster_id: string;
@@ -17,14 +17,14 @@ export interface Unfinished {
 
 interface Written extends Unfinished {
   readonly format: 1;
-  /** The run that works on it. */
+  /** The id of the run that owns the backup. */
   readonly run: string;
 }
 
 const FOLDER = 'unfinished/';
 const objectOf = (name: string): string => `${FOLDER}${name}.json`;
 
-/** Whether no run goes on with it any more. StarRocks' own limit is over then, and the next day's run has come. */
+/** Whether the backup is too old to resume: StarRocks' job has timed out, and one more day has passed. */
 export const isAbandoned = (one: Pick<Unfinished, 'name'>, now: Date): boolean =>
   now.getTime() - begunIn(one).getTime() > 1000 * (JOB_LIMIT_SECONDS + 86_400);
 
@@ -38,7 +38,7 @@ async function read(bucket: BackupBucket, name: string): Promise<Written | null>
   }
 }
 
-/** Returns those of all clusters of this name, the newest first. */
+/** Returns the unfinished backups of all clusters with this name, the newest first. */
 export async function unfinishedBackups(bucket: BackupBucket): Promise<Unfinished[]> {
   const names = (await bucket.names(FOLDER)).map(object => object.slice(FOLDER.length, -'.json'.length));
   const found: (Unfinished | null)[] = [];
@@ -46,7 +46,7 @@ export async function unfinishedBackups(bucket: BackupBucket): Promise<Unfinishe
   return found.filter(one => one !== null);
 }
 
-/** Returns the folders and snapshots with which a run may still go on. */
+/** Returns the folders and snapshots of the backups that a run may still resume. */
 export async function stillNeeded(
   bucket: BackupBucket,
   now: Date,
@@ -56,11 +56,11 @@ export async function stillNeeded(
   return { names: new Set(all.map(({ name }) => name)), snapshots: new Set(snapshots) };
 }
 
-/** No run goes on with this backup afterwards. */
+/** After this, no run resumes the backup. */
 export const forget = (bucket: BackupBucket, { name }: Pick<Unfinished, 'name'>): Promise<void> =>
   bucket.remove(objectOf(name));
 
-/** Says in the bucket how far the backup of this run is. The run that has taken a backup last is the one to complete it. */
+/** Records the progress of this run's backup in the bucket. The last run to take over a backup completes it. */
 export class BackupNote {
   readonly #bucket: BackupBucket;
   #written: Written;
@@ -93,7 +93,10 @@ export class BackupNote {
     await this.#write();
   }
 
-  /** Two runs would write over each other's files. @throws DeployError E_LOCKED if another run has taken the backup */
+  /**
+   * Keeps two runs from overwriting each other's files.
+   * @throws DeployError E_LOCKED if another run has taken over
+   */
   async checkOwner(): Promise<void> {
     if ((await read(this.#bucket, this.name))?.run === this.#written.run) return;
     throw new DeployError({

@@ -3,23 +3,23 @@ import { span } from '../../verify/time-span.ts';
 import type { DatabaseCopy, ToBucket } from './copy-database.ts';
 import { readPartitions } from './partitions.ts';
 
-/** What the bucket had at one moment. */
+/** The bytes of a backup that were in the bucket at one moment. */
 export interface Reading {
   readonly ms: number;
   readonly bytes: number;
 }
 
-/** Polls between two readings. A small upload has ended before the first. */
+/** A small upload ends before the first reading. */
 const POLLS = 10;
 /** The pause after a reading is this many times as long as the reading: a million objects are a thousand requests. */
 const REST = 20;
-/** Readings over which the pace is taken. */
+/** The number of readings over which the upload rate is averaged. */
 const WINDOW = 20;
 
 /** Measures how much of a backup the bucket has. StarRocks only tells how many tablets are left. */
 export class UploadMeter {
   readonly #to: ToBucket;
-  /** By snapshot: bytes that it will have, and whether StarRocks had finished it when it was listed. */
+  /** By snapshot: its expected size, its size in the bucket, and whether it was finished when it was listed. */
   readonly #sizes = new Map<string, { readonly expected: number; readonly bytes: number; readonly isAll: boolean }>();
   #readings: readonly Reading[] = [];
   #expected = 0;
@@ -34,7 +34,7 @@ export class UploadMeter {
     return this.#readings.at(-1)?.bytes ?? 0;
   }
 
-  /** For a person; null before the first reading. */
+  /** The progress as text; null before the first reading. */
   get text(): string | null {
     return amountText(this.#readings, this.#expected);
   }
@@ -66,7 +66,7 @@ export class UploadMeter {
     if (before?.isAll === true) return before;
     const size = {
       expected: before?.expected || (await this.#expectedOf(database.name, begun.tables)),
-      // The copy does not depend on this.
+      // A failed listing must not fail the copy.
       bytes: (await orNull(this.#bytesOf(begun.snapshot))) ?? before?.bytes ?? 0,
       isAll: end !== null,
     };
@@ -89,8 +89,8 @@ export class UploadMeter {
 }
 
 /**
- * `1.2 TB of about 5.0 TB, 240 MB/s, 5 h to go`; null without a reading.
- * @param expected bytes by the BEs' last reports, which may be fewer than the bucket has already
+ * Returns text such as `1.2 TB of about 5.0 TB, 240 MB/s, 5 h to go`; null without a reading.
+ * @param expected bytes according to the BEs' last reports; the bucket may already have more
  */
 export function amountText(readings: readonly Reading[], expected: number): string | null {
   const [first, last] = [readings[0], readings.at(-1)];

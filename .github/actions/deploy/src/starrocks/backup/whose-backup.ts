@@ -9,7 +9,7 @@ export interface ClusterIdentity {
   readonly frontends: readonly Pick<FrontendRow, 'name' | 'host'>[] | null;
 }
 
-/** Takes the word of the FEs, or else of the disks. */
+/** Takes the cluster id from the FEs' rows, or else from the machines' disks. */
 export function identityOf(frontends: readonly FrontendRow[] | null, hosts: World['hosts']): ClusterIdentity {
   const stored = Object.values(hosts).flatMap(machine =>
     machine.known
@@ -25,7 +25,10 @@ const idOf = (data: { readonly cluster_id: string | null } | undefined): string 
 export const withOwners = (all: readonly Backup[], cluster: ClusterIdentity): Backup[] =>
   all.map(one => (isOwn(one, cluster) ? one : { ...one, foreign: true }));
 
-/** Format 1 has no id. It is of this cluster if the FE that gave the metadata is a member, and was one then. */
+/**
+ * A backup of format 1 has no cluster id. It is this cluster's if the FE that supplied its metadata is a member now,
+ * and had joined before the backup began.
+ */
 function isOwn(backup: Backup, { id, frontends }: ClusterIdentity): boolean {
   if (backup.cluster_id !== undefined) return backup.cluster_id === id;
   if (frontends === null) return true;

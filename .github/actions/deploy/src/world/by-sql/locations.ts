@@ -38,6 +38,6 @@ export const locations: DeclaredBySql<SetLocation> = {
       ];
     }),
   after: (world, { location, host, port }) => changedBackend(world, { host, port }, { location }),
-  // The key has the label in the row of each BE.
+  // The proof's state key already includes the label of each BE.
   proofKey: () => '',
 };

@@ -7,23 +7,25 @@ import { computing, current, type Node, reachable, up, type View } from '../situ
 import { type Container, type LiveChange, nodeKey, type World } from '../world.ts';
 import type { DeclaredBySql, SqlDifference } from './entry.ts';
 
-/** Gives settings to a running node, which keeps them until it ends. An FE hands them on to all others. */
+/** Changes settings of a running node until its process ends. An FE passes them on to all other FEs. */
 export interface SetSettings {
   readonly kind: 'setSettings';
   readonly service: ServiceName;
-  /** Its address, and the port by which the cluster knows it. */
+  /** The node's address, and the port by which the cluster knows it. */
   readonly node: { readonly host: string; readonly port: number };
   readonly settings: Readonly<Record<string, string>>;
   /** Digest of the container, and that of the service with these settings. */
   readonly expects: string;
   readonly digest: string;
-  /** No other node has these values yet: the statement ends only when this one has stayed well with them. */
+  /**
+   * No other node has these values yet, so the operation succeeds only after this node has stayed healthy with them.
+   */
   readonly trial?: true;
 }
 
 /**
- * Running nodes get the lines of their conf files that they can take over, so that they need no restart. They get a line
- * again if their running value differs from it.
+ * Applies the conf lines that a running node can take, so that it needs no restart. A line is applied again if the
+ * running value has drifted from it.
  */
 export const settings: DeclaredBySql<SetSettings> = {
   kind: 'setSettings',
@@ -36,40 +38,45 @@ export const settings: DeclaredBySql<SetSettings> = {
     return [{ ...first, wave: 'try settings on one node first', statement: { ...first.statement, trial: true } }];
   },
   after: withSettings,
-  // The key also has the digest and the changing settings of each container.
+  // The proof's state key already includes the digest and the changing settings of each container.
   proofKey: ({ setting_drift }) => JSON.stringify(setting_drift) ?? '',
 };
 
-/** Only ends the drift. `settle` records new lines, and until then everybody goes by the conf file. */
+/** Only removes the drift. New lines count once `settle` has recorded them; until then the conf file decides. */
 export function withSettings(world: World, { node, service, settings: values }: SetSettings): World {
   return withoutDrift(world, nodeKey(node.host, service), Object.keys(values));
 }
 
-/** Returns one text for each value of the statement, which is the same for all FEs, and for all BEs. */
+/**
+ * Returns one key for each value of the statement, such as `fe NAME = VALUE`. All FEs share a key, and so do all BEs.
+ */
 export const valuesOf = ({ service, settings: values }: SetSettings): string[] =>
   Object.entries(values).map(([name, value]) => `${service === 'starrocks-fe' ? 'fe' : 'be'} ${name} = ${value}`);
 
-/** Many settings act only on the leader, or only on a BE with tablets: another node would stay well with any value. */
+/**
+ * Orders the nodes for the trial: the leader first, compute nodes last. Many settings act only on the leader, or only
+ * on a BE with tablets, so another node would stay healthy with any value.
+ */
 const inTrialOrder = ({ frontends, backends, rows }: View): Node[] => [
   ...frontends.toSorted((a, b) => Number(b.host.address === rows?.leader) - Number(a.host.address === rows?.leader)),
   ...backends.toSorted((a, b) => Number(computing(a)) - Number(computing(b))),
 ];
 
-/** Whether this run can give settings to the running node. */
+/** Whether this run can change settings of the running node by SQL. */
 export function takesSettings(v: View, node: Node): boolean {
   const { service, container, row } = node;
   if (!reachable(node) || !up(node, v.memory) || container === null || row === null) return false;
   if (container.declines === service.digest) return false;
   // An FE sends no statement to a BE on its blacklist.
   if ('id' in row && blacklistedIds(v.world).has(row.id)) return false;
-  // An FE hands a statement on to all others.
+  // An FE passes the statement on to all other FEs, so the run must be allowed to change them all.
   return service.kind === 'fe' ? v.frontends.every(one => one.selected || one.host.maintenance) : mayUpdate(v, row);
 }
 
 function differenceOf(v: View, node: Node): SqlDifference<SetSettings> | null {
   const { key, host, service, container } = node;
   const change = changeOf(v, node);
-  // Any other node restarts.
+  // A node that differs in more than live settings restarts instead.
   if (container === null || (change === null && !current(node))) return null;
   const drift = driftOf(v.world, key).flatMap(({ live, ...one }) => (live === undefined ? [] : [{ ...one, live }]));
   const values = { ...Object.fromEntries(drift.map(({ name, live }) => [name, live])), ...change?.settings };
@@ -100,7 +107,7 @@ function differenceOf(v: View, node: Node): SqlDifference<SetSettings> | null {
   };
 }
 
-/** Returns the lines that the container lacks, if it lacks nothing else. */
+/** Returns the conf lines that the container lacks; null if it lacks none, or differs in anything else. */
 function changeOf({ world }: View, node: Node): LiveChange | null {
   const { container, service } = node;
   const change = world.live_changes?.[node.key];

@@ -31,8 +31,9 @@ export function variableIs(name: string, found: GlobalVariable | undefined, want
 const SHOWN = 5;
 
 /**
- * Global variables get their declared values. One that has left cluster.yaml gets its default, if it still has a value from
- * there. All others stay: a release change keeps old defaults, so a value does not show that a person has set it.
+ * Sets global variables to their declared values. A variable that was removed from cluster.yaml gets its default back,
+ * if it still has a value from there. All others stay as they are: a release change keeps old defaults, so an unusual
+ * value does not prove that a person has set it.
  */
 export const variables: DeclaredBySql<SetVariables> = {
   kind: 'setVariables',

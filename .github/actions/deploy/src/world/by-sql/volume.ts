@@ -4,8 +4,8 @@ import { type Node, reachable, type View } from '../situation.ts';
 import type { DeclaredBySql } from './entry.ts';
 
 /*
- * StarRocks accepts a storage volume to which it cannot write, and nobody can found the cluster again elsewhere once it
- * has tables. So a deploy writes there before it founds, and before it changes the volume.
+ * StarRocks accepts a storage volume that it cannot write to, and a cluster with tables cannot be founded again on
+ * another one. So a deploy tests a write before it founds the cluster, and before it changes the volume.
  */
 
 /** Operations that prove from the node's machine that the cluster can write to its storage; [] if BEs hold the data. */

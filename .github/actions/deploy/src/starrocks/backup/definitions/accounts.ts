@@ -30,7 +30,7 @@ export interface User extends UserName {
 }
 
 export interface Accounts {
-  /** Those that people have made, and `public`. */
+  /** The roles that are not built in, and `public`. */
   readonly roles: readonly Role[];
   readonly users: readonly User[];
   readonly grants: readonly Grant[];
@@ -38,10 +38,10 @@ export interface Accounts {
   readonly otherRights: readonly string[];
 }
 
-/** How the sessions of a user begin. */
+/** The default roles and properties with which a user's sessions start. */
 export interface Habits {
   readonly user: UserName;
-  /** The roles that are in force at a login; null if StarRocks did not tell. */
+  /** The roles that are active after login; null if StarRocks did not show them. */
   readonly defaultRoles: readonly string[] | null;
   /** As SHOW PROPERTY has them, without empty ones. */
   readonly properties: Readonly<Record<string, string>>;
@@ -86,7 +86,10 @@ function loginOf({ Password: password, AuthPlugin: named, UserForAuthPlugin: as 
 
 const NATIVE = 'mysql_native_password';
 
-/** Ends the session of `sql`, so nothing else may use it meanwhile. @throws SqlFailure */
+/**
+ * Closes the session of `sql`, so nothing else may use it meanwhile.
+ * @throws SqlFailure
+ */
 export async function readHabits(sql: Pick<ClusterSql, 'query' | 'close'>, users: readonly User[]): Promise<Habits[]> {
   const found: Habits[] = [];
   for (const { name, host, isDomain, roles } of users) {
@@ -106,7 +109,7 @@ async function rolesAtLogin(sql: Pick<ClusterSql, 'query' | 'close'>, user: User
   try {
     await sql.query(`EXECUTE AS ${userText(user)} WITH NO REVERT`);
     const [{ who, roles = '' } = {}] = await sql.query('SELECT CURRENT_USER() AS who, CURRENT_ROLE() AS roles');
-    // If the connection broke between both statements, these are the roles of this run.
+    // If the connection broke between the two statements, these are the roles of this run's own user.
     return who === userText(user) ? roles.split(/, */) : null;
   } catch (error) {
     if (!isRefusal(error)) throw error;
@@ -116,7 +119,7 @@ async function rolesAtLogin(sql: Pick<ClusterSql, 'query' | 'close'>, user: User
   }
 }
 
-/** The hash of no password: who gets it cannot log in. */
+/** A hash that matches no password, so a user with it cannot log in. */
 export const LOCKED = `*${'0'.repeat(40)}`;
 
 function userStatement(user: User): string {
@@ -132,7 +135,7 @@ const sameUser = (one: UserName) => (other: UserName) => userText(one) === userT
 export const newUsers = (wanted: Accounts, present: Accounts): User[] =>
   wanted.users.filter(user => !present.users.some(sameUser(user)));
 
-/** Makes the roles and users that are missing, without any right. A user who is there keeps the password. */
+/** Returns the changes that create missing roles and users, without grants. Existing users keep their passwords. */
 export function accountChanges(wanted: Accounts, present: Accounts): Change[] {
   const roles = wanted.roles.filter(({ name }) => !present.roles.some(role => role.name === name));
   return [
@@ -155,7 +158,7 @@ const rightStatements = ({ roles, users, grants }: Accounts): string[] => [
   ...users.flatMap(user => user.roles.map(role => roleStatement(role, { user }))),
 ];
 
-/** Gives the privileges and roles that are missing. Their objects must be there. */
+/** Returns the changes that grant missing privileges and roles. The objects of the grants must exist. */
 export function rightChanges(wanted: Accounts, present: Accounts): Change[] {
   const given = new Set(rightStatements(present));
   return rightStatements(wanted)
@@ -163,7 +166,7 @@ export function rightChanges(wanted: Accounts, present: Accounts): Change[] {
     .map(statement => ({ what: statement, statements: [statement] }));
 }
 
-/** Puts no role in force that was not known to be. A user who is there keeps the default roles of today too. */
+/** Activates only roles that are known to have been default roles. Existing users also keep their current ones. */
 export function habitChanges(wanted: readonly Habits[], present: readonly Habits[]): Change[] {
   return wanted.flatMap(({ user, defaultRoles, properties }) => {
     const now = present.find(one => sameUser(user)(one.user));

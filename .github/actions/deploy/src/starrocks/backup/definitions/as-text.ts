@@ -3,17 +3,17 @@ import { LOCKED } from './accounts.ts';
 import { lockedNotes } from './bring-back.ts';
 import { type Change, type Cluster, refusalText, send } from './change.ts';
 
-/** Backups of format 1 have their definitions as a text of statements, which StarRocks wrote for people. */
+/** A backup of format 1 holds its definitions as SQL text, exactly as StarRocks displayed them. */
 const statementsIn = (text: string): string[] =>
-  // Comments stand before the statements.
+  // Strip the comments that precede a statement.
   splitStatements(text).statements.map(({ sql }) => sql.replace(/^(--[^\n]*\n|\s)+/, ''));
 
 const firstLine = (statement: string): string => statement.split('\n', 1)[0] ?? '';
 
-/** Its text has no offsets, and would make the digit 0 the escape character of CSV. */
+/** The text of a routine load has no offsets, and would make the digit 0 the CSV escape character. */
 const isLoad = (statement: string): boolean => /^CREATE ROUTINE LOAD /.test(statement);
 
-/** Every cluster has root, and only root may say so again. */
+/** Every cluster has root already, and only root may run these statements. */
 const isAboutRoot = (statement: string): boolean =>
   /^(CREATE USER IF NOT EXISTS|GRANT 'root' TO|SET DEFAULT ROLE ALL TO) 'root'@'%'/.test(statement);
 
@@ -23,15 +23,15 @@ const named = (statements: readonly string[], form: RegExp): string[] =>
   statements.flatMap(statement => form.exec(statement)?.[1] ?? []);
 
 /**
- * Sends the statements of a backup of format 1, except its routine loads. Objects that exist already stay.
- * @returns a sentence about each thing that is not as it was
+ * Sends the statements of a backup of format 1, except its routine loads. Existing objects stay as they are.
+ * @returns a sentence about each definition that differs from the backup
  */
 export async function sendText(sql: Cluster, text: string): Promise<string[]> {
   const all = statementsIn(text).filter(statement => !isAboutRoot(statement));
   const before = new Set((await sql.query('SHOW ALL AUTHENTICATION')).map(({ UserIdentity: user }) => user));
   const changes = all.filter(one => !isLoad(one)).map(one => ({ what: firstLine(one), statements: [one] }));
   const first = await send(sql, changes);
-  // Grants stand before their objects.
+  // The text has grants before the objects that they refer to, so send refused grants again.
   const refused = [...first.filter(one => !isGrant(one)), ...(await send(sql, first.filter(isGrant)))];
   const sent = all.filter(one => !refused.some(({ statements }) => statements.includes(one)));
   const withPassword = sent.filter(one => one.endsWith(` AS '${LOCKED}'`));
@@ -50,7 +50,7 @@ export async function sendText(sql: Cluster, text: string): Promise<string[]> {
 const ALL_ROLES = 'This backup does not know default roles, so all their roles are in force at each login of';
 
 /**
- * Returns the beginnings of the statements that are about a database, or about one of its tables.
+ * Returns the first line of each statement about a database, or about one of its tables.
  * @param table null for the whole database
  */
 export function textAbout(text: string, database: string, table: string | null): string[] {

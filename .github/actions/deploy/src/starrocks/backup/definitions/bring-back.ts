@@ -31,14 +31,16 @@ interface Into {
   readonly isResumed: boolean;
 }
 
-/** Looks at the cluster, and returns what it still lacks of one kind. */
+/** Reads the cluster, and returns the changes that it still needs for one kind of definition. */
 type Lacking = (wanted: Definitions, into: Into) => Promise<Change[]>;
 
-/** Reads nothing if nothing is wanted: that may need a privilege. */
+/** Skips the read if no account is wanted, because reading may need a privilege. */
 const presentAccounts = async ({ accounts }: Definitions, sql: Cluster) =>
   accounts.users.length + accounts.grants.length === 0 ? NO_ACCOUNTS : readAccounts(sql);
 
-/** In the order of work: each kind needs only those before it. A materialized view computes with the time zone. */
+/**
+ * In the order of restoring: each kind depends only on earlier ones. Materialized views need the time zone variable.
+ */
 const KINDS: Readonly<Record<string, Lacking>> = {
   'global variables': async ({ variables }, { sql }) => variableChanges(variables, await readVariables(sql)),
   databases: async ({ databases }, { sql }) => {
@@ -81,8 +83,8 @@ async function lackingSettings({ tables }: Definitions, { sql, backends }: Into)
 }
 
 /**
- * Makes what the cluster lacks of `wanted`, and looks whether it has it afterwards. Removes nothing, so it may run twice.
- * @returns a sentence about each thing that is not as it was
+ * Creates the definitions of `wanted` that the cluster lacks, and verifies them. Removes nothing, so it may run twice.
+ * @returns a sentence about each definition that differs from the backup
  */
 export async function bringBack(wanted: Definitions, into: Into, doing: (what: string) => void): Promise<string[]> {
   const { sql } = into;

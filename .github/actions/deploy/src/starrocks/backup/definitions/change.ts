@@ -4,9 +4,9 @@ import type { ClusterSql } from '../cluster-sql.ts';
 
 export type Cluster = Pick<ClusterSql, 'query'>;
 
-/** Brings one thing back. May be sent twice. */
+/** The statements that restore one definition. They are safe to send twice. */
 export interface Change {
-  /** How a person knows it: `the view sales.by_day`. */
+  /** The name in messages, such as `the view sales.by_day`. */
   readonly what: string;
   readonly statements: readonly string[];
 }
@@ -16,7 +16,7 @@ export interface Refused extends Change {
   readonly why: string;
 }
 
-/** Sends the changes in their order. One that StarRocks refuses keeps no other from its turn. */
+/** Sends the changes in order, and returns those that StarRocks refused. A refusal does not stop the others. */
 export async function send(sql: Cluster, changes: readonly Change[]): Promise<Refused[]> {
   const refused: Refused[] = [];
   for (const change of changes) {
@@ -30,13 +30,13 @@ export async function send(sql: Cluster, changes: readonly Change[]): Promise<Re
   return refused;
 }
 
-/** Also sends the refused ones again while that helps: a view may read one that was made after it. */
+/** Retries refused changes as long as some succeed: a view may read another view that is created after it. */
 export async function sendAll(sql: Cluster, changes: readonly Change[]): Promise<Refused[]> {
   const refused = await send(sql, changes);
   return refused.length === 0 || refused.length === changes.length ? refused : sendAll(sql, refused);
 }
 
-/** Whether StarRocks has answered with a no. After any other error, the next statement would fail too. */
+/** Whether StarRocks rejected the statement itself. After any other error, the next statement would fail too. */
 export const isRefusal = (error: unknown): error is SqlFailure => error instanceof SqlFailure && !passes(error.fault);
 
 export const reasonOf = ({ message }: SqlFailure): string =>

@@ -10,13 +10,13 @@ import { createText, readSettings, type TableSettings } from './table-settings.t
 import { changedVariables, readVariables, type Variables } from './variables.ts';
 import type { View } from './views.ts';
 
-/** All that StarRocks leaves out of its snapshots, as a backup keeps it. */
+/** The definitions that StarRocks' snapshots omit, as a backup stores them. */
 export interface Definitions {
   readonly accounts: Accounts;
   readonly habits: readonly Habits[];
   readonly groups: readonly ResourceGroup[];
   readonly variables: Variables;
-  /** Also those without data. */
+  /** Includes databases without data. */
   readonly databases: readonly string[];
   readonly tables: readonly TableSettings[];
   /** The oldest first. */
@@ -26,17 +26,17 @@ export interface Definitions {
   readonly untold: readonly Untold[];
 }
 
-/** StarRocks refused to show it. */
+/** A definition that StarRocks refused to show. */
 export interface Untold extends NotKept {
   readonly why: string;
 }
 
 export const untoldText = ({ what, why }: Untold): string => `The backup has no ${what}: ${why}.`;
 
-/** Reads one kind. If StarRocks refuses, the result is `otherwise`, and the caller goes on. */
+/** Runs `read`. If StarRocks refuses, returns `otherwise`, so that the caller can continue. */
 type Attempt = <T>(about: NotKept, otherwise: T, read: () => Promise<T>) => Promise<T>;
 
-/** @param untold gets the refusals */
+/** @param untold the list to which refusals are appended */
 export const attemptInto =
   (untold: Untold[]): Attempt =>
   (about, otherwise, read) =>
@@ -48,7 +48,7 @@ export const attemptInto =
       return otherwise;
     });
 
-/** Ends the session of `sql` now and then, so nothing else may use it meanwhile. */
+/** Closes the session of `sql` several times, so nothing else may use it meanwhile. */
 export async function readDefinitions(sql: Pick<ClusterSql, 'query' | 'close'>): Promise<Definitions> {
   const untold: Untold[] = [];
   const attempt = attemptInto(untold);
@@ -60,13 +60,13 @@ export async function readDefinitions(sql: Pick<ClusterSql, 'query' | 'close'>):
   );
   const { databases, tables, views } = await readObjects(sql, attempt);
   const notKept = await readNotKept(sql, databases, attempt);
-  // Their offsets are to be as close to the snapshots as they can be.
+  // Read routine loads last, so that their offsets are as close to the snapshots as possible.
   const loads: RoutineLoad[] = [];
   for (const database of databases)
     loads.push(
       ...(await attempt({ what: `routine loads of ${database}`, database }, [], () => readLoads(sql, database))),
     );
-  // With this variable, a session has all roles, and tells nothing about the default ones.
+  // With this variable every session has all roles active, so the default roles cannot be seen.
   const hasAllRoles = variables['activate_all_roles_on_login'] === 'true';
   const known = hasAllRoles ? habits.map(one => ({ ...one, defaultRoles: [] })) : habits;
   return { accounts, habits: known, groups, variables, databases, tables, views, loads, notKept, untold };

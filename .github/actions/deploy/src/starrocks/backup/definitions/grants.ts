@@ -11,11 +11,11 @@ export interface UserName {
 
 export type Grantee = { readonly role: string } | { readonly user: UserName };
 
-/** The object of a right. */
+/** The object that a privilege is granted on. */
 export interface Target {
   /** In StarRocks' words: `TABLE`, `ALL VIEWS`, `SYSTEM`. */
   readonly kind: string;
-  /** Absent for what is in no database, or in all of them. */
+  /** Absent if the object belongs to no database, or to all of them. */
   readonly database?: string;
   readonly name?: string;
   /** Types of the arguments of a function. */
@@ -53,14 +53,14 @@ export const granteeText = (to: Grantee): string =>
   'role' in to ? `ROLE ${sqlName(to.role)}` : `USER ${userText(to.user)}`;
 
 /**
- * StarRocks quotes no names of objects here. sys.grants_to_users would, but it lists today's tables in place of
- * ALL TABLES.
+ * Parses the rows of SHOW GRANTS, in which StarRocks does not quote object names. sys.grants_to_users is no
+ * alternative: it expands ALL TABLES into the tables that exist today.
  */
 export function readRights(rows: readonly SqlRow[], to: Grantee): Rights {
   const rights = { roles: [] as string[], grants: [] as Grant[], others: [] as string[] };
   for (const { Grants: text = '', Catalog: catalog = '' } of rows) {
     const roles = /^GRANT '(\w+(?:', '\w+)*)' TO /.exec(text)?.[1];
-    // The text does not name its catalog. As a statement, it would be about StarRocks' own tables.
+    // The text omits its catalog. Sent as a statement, it would apply to StarRocks' internal tables.
     const isExternal = !/^(NULL|default(_catalog)?)?$/.test(catalog);
     const grants = isExternal ? null : readGrants(text, to);
     if (roles !== undefined) rights.roles.push(...roles.split("', '"));
@@ -76,7 +76,7 @@ function readGrants(text: string, to: Grantee): Grant[] | null {
   const [, list = '', object = '', option] = GRANT.exec(text) ?? [];
   const privileges = list.split(', ');
   const on = object === 'ALL DATABASES' ? databasesOrPipes(privileges) : readTarget(object);
-  // In a statement, this name means every table, also between quotes.
+  // In a statement, `*` means every table, even when quoted.
   if (on === null || on.name === '*') return null;
   return privileges.map(privilege => ({ privilege, on, to, mayPassOn: option !== undefined }));
 }

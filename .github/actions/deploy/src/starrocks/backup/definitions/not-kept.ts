@@ -1,15 +1,15 @@
 import { sqlName } from '../../quoting.ts';
 import type { Cluster } from './change.ts';
 
-/** Something of which a backup has only the name: StarRocks hides its secrets, or it would start by itself. */
+/** An object of which a backup has only the name, because StarRocks hides its secrets or would start it at once. */
 export interface NotKept {
-  /** `the pipe sales.from_s3` */
+  /** The name in messages, such as `the pipe sales.from_s3`. */
   readonly what: string;
-  /** Absent for what belongs to the whole cluster. */
+  /** Absent if the object belongs to the whole cluster. */
   readonly database?: string;
 }
 
-/** Readers by what they read. */
+/** One reader for each kind of object. */
 export const NOT_KEPT: Readonly<Record<string, (sql: Cluster) => Promise<NotKept[]>>> = {
   'external catalogs': async sql =>
     (await sql.query('SHOW CATALOGS')).flatMap(({ Catalog: name, Type: type }) =>
@@ -31,7 +31,7 @@ export const NOT_KEPT: Readonly<Record<string, (sql: Cluster) => Promise<NotKept
     ),
 };
 
-/** They come back with the snapshot of a whole database, from StarRocks 3.4 on, and in no other way. */
+/** Functions can be restored only with the snapshot of a whole database, and only from StarRocks 3.4 on. */
 export const readFunctions = async (sql: Cluster, database: string): Promise<NotKept[]> =>
   (await sql.query(`SHOW FUNCTIONS FROM ${sqlName(database)}`)).map(row => ({
     ...{ what: `the function ${database}.${Object.values(row)[0]}`, database },

@@ -4,7 +4,7 @@ import { type Grant, isOnTable } from './grants.ts';
 import { forDatabases } from './resource-groups.ts';
 import type { TableName } from './table-settings.ts';
 
-/** Returns all that belongs to the cluster itself, and to the wanted databases. */
+/** Returns the cluster-wide definitions and those of the wanted databases. */
 export function ofCluster(all: Definitions, isWanted: (database: string) => boolean): Definitions {
   const isIn = ({ database }: { readonly database?: string }): boolean => database === undefined || isWanted(database);
   return {
@@ -21,7 +21,7 @@ export const NOTHING: Definitions = {
   ...{ loads: [], notKept: [], untold: [] },
 };
 
-/** Returns what belongs to one database. That is no user and no role: somebody may have dropped them on purpose. */
+/** Returns the definitions of one database. Omits users and roles, which may have been dropped on purpose. */
 export function ofDatabase(all: Definitions, name: string): Definitions {
   const own = ofCluster(all, database => database === name);
   const groups = own.groups.flatMap(({ name: group, classifiers }) => {
@@ -36,8 +36,9 @@ export function ofDatabase(all: Definitions, name: string): Definitions {
 }
 
 /**
- * Returns what belongs to one table.
- * @param among the tables and views that its database has now. Without any, the rights on all its tables may be gone too
+ * Returns the definitions of one table.
+ * @param among the tables and views that its database has now. If there are no others, grants on ALL TABLES may be gone
+ * too, and are included
  */
 export function ofTable(all: Definitions, { database, table }: TableName, among: readonly string[]): Definitions {
   const { accounts, tables, loads, untold } = ofDatabase(all, database);

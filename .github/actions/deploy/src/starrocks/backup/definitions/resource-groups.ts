@@ -8,12 +8,12 @@ export type Classifier = Readonly<Record<string, readonly string[]>>;
 
 export interface ResourceGroup {
   readonly name: string;
-  /** Those that are set, as CREATE RESOURCE GROUP takes them. */
+  /** The properties that are set, in the form that CREATE RESOURCE GROUP takes. */
   readonly properties: Readonly<Record<string, string>>;
   readonly classifiers: readonly Classifier[];
 }
 
-/** Only VERBOSE shows the share of the processors, without which StarRocks makes no group. */
+/** Only VERBOSE shows the CPU share, which StarRocks requires to create a group. */
 export async function readGroups(sql: Cluster): Promise<ResourceGroup[]> {
   // A group has one row for each classifier.
   const rows = await sql.query('SHOW VERBOSE RESOURCE GROUPS ALL');
@@ -76,11 +76,11 @@ function classifierText(classifier: Classifier): string {
   return `(${rules.join(', ')})`;
 }
 
-/** Makes the groups that are missing, and gives the others their properties and classifiers. Databases must be there. */
+/** Returns the changes that create missing groups and update existing ones. The databases must exist. */
 export function groupChanges(wanted: readonly ResourceGroup[], present: readonly ResourceGroup[]): Change[] {
   return wanted.flatMap(group => {
     const now = present.find(({ name }) => name === group.name);
-    // Classifiers alone make no group.
+    // A group cannot be created from classifiers alone.
     if (now === undefined && Object.keys(group.properties).length === 0) return [];
     const statements = now === undefined ? [createStatement(group)] : alterStatements(group, now);
     return statements.map(statement => ({ what: `the resource group ${group.name}`, statements: [statement] }));

@@ -4,7 +4,9 @@ import type { TableName } from './table-settings.ts';
 
 type Properties = Readonly<Record<string, string>>;
 
-/** A restore never makes one: a new job runs at once, and only a person knows where the topic stands. */
+/**
+ * A restore never creates a routine load: a new job runs at once, and only the user knows the topic's current state.
+ */
 export interface RoutineLoad extends TableName {
   readonly name: string;
   /** `RUNNING`, `PAUSED` or `NEED_SCHEDULE` */
@@ -48,7 +50,7 @@ async function readJob(sql: Cluster, { database, table, name }: TableName & { na
   return { clauses: clauses.trim(), properties: pairsIn(properties), kafka: pairsIn(kafka) };
 }
 
-/** Each has a line of its own, and StarRocks escapes nothing in a value. */
+/** Each property is on its own line, and StarRocks escapes nothing in a value. */
 function pairsIn(text: string): Properties {
   const pairs = [...text.matchAll(/^"([^"]+)"="(.*?)"(?=,\n"|\n\))/gms)].map(([, key = '', value = '']) => {
     // StarRocks shows the number of the character, and CREATE would take its first digit for the character.
@@ -58,11 +60,11 @@ function pairsIn(text: string): Properties {
   return Object.fromEntries(pairs.filter(([, value]) => value !== ''));
 }
 
-/** The offset at which a new job goes on (KafkaProgress.java). */
+/** The offset at which a new job continues (KafkaProgress.java). */
 const nextOffset = (last: string): string =>
   last === 'OFFSET_ZERO' ? '0' : /^\d+$/.test(last) ? String(BigInt(last) + 1n) : last;
 
-/** Returns what a person needs to start it where it stood when the backup began. */
+/** Returns a note that helps the user restart the load at the offsets that it had when the backup began. */
 export function loadNote({ database, table, name, state, progress, job }: RoutineLoad): string {
   const stopped = `The routine load ${database}.${name} did not come back${state === 'PAUSED' ? '; it was paused' : ''}.`;
   if (job === null) return `${stopped} It wrote into ${table}, and stood at ${JSON.stringify(progress)}.`;

@@ -14,7 +14,7 @@ export type Expiry = Properties;
 
 /** The properties of a table that a restore does not leave as they were. */
 export interface TableSettings extends TableName {
-  /** Of the partition with the most. */
+  /** The highest number of replicas among its partitions. */
   readonly replicas: number;
   /** Its colocation group; null for none. */
   readonly colocation: string | null;
@@ -35,7 +35,7 @@ export async function createText(sql: Cluster, { database, table }: TableName): 
   return text;
 }
 
-/** Each has a line of its own, and StarRocks escapes nothing in a value. */
+/** Each property is on its own line, and StarRocks escapes nothing in a value. */
 async function readProperties(sql: Cluster, table: TableName): Promise<Properties> {
   const text = await createText(sql, table);
   const lines = text.slice(text.lastIndexOf('\nPROPERTIES (')).matchAll(/^"([\w.]+)" = "(.*?)"(?=,\n"|\n\))/gms);
@@ -61,14 +61,14 @@ export async function readSettings(sql: Cluster, of: DataTable): Promise<TableSe
 const setStatement = ({ database, table }: TableName, properties: Properties): string =>
   `ALTER TABLE ${sqlName(database, table)} SET (${propertyList(properties)})`;
 
-/** StarRocks takes one such property in a statement. */
+/** Returns one change for each kind of expiry, because StarRocks accepts only one such property in a statement. */
 export const holdChanges = (table: TableName, expiry: Expiry): Change[] =>
   Object.keys(expiry).map(key => ({
     what: `to switch off ${key} of ${table.database}.${table.table}, so it may soon delete old partitions`,
     statements: [setStatement(table, { [key]: HELD[key] ?? '' })],
   }));
 
-/** Returns a sentence for each kind of expiry that stands still, with the statement that starts it. */
+/** Returns a sentence for each suspended kind of expiry, with the statement that resumes it. */
 export const heldNotes = (table: TableName, expiry: Expiry): string[] =>
   Object.entries(expiry).map(([key, value]) => {
     const more = key.startsWith('dynamic_') ? ' and gets no new ones, so loads will fail in time' : '';
@@ -76,7 +76,7 @@ export const heldNotes = (table: TableName, expiry: Expiry): string[] =>
     return `${table.database}.${table.table} keeps its old partitions${more}. To start ${key.split('.')[0]} again: ${start};`;
   });
 
-/** The replicas come first: StarRocks changes none of a table in a group. */
+/** Replicas come first, because StarRocks cannot change them once a table is in a colocation group. */
 export function settingChanges(wanted: TableSettings, now: Pick<TableSettings, 'replicas' | 'colocation'>): Change[] {
   const { database, table, replicas, colocation } = wanted;
   const number = String(replicas);

@@ -9,7 +9,7 @@ export async function readVariables(sql: Cluster): Promise<Variables> {
   return Object.fromEntries(rows.map(({ Variable_name: name = '', Value: value = '' }) => [name, value]));
 }
 
-/** Returns those that somebody has set. The others are to have the defaults of the release that restores. */
+/** Returns the variables that differ from their defaults. The others get the defaults of the restoring release. */
 export async function changedVariables(sql: Cluster, all: Variables): Promise<Variables> {
   const changed = (await sql.query(SESSION_VALUES)).flatMap(row => {
     const { Variable_name: name = '' } = row;

@@ -6,7 +6,9 @@ import type { TableName } from './table-settings.ts';
 export interface View extends TableName {
   /** As SHOW PROC has it: `VIEW`, `MATERIALIZED_VIEW`, `MYSQL`. */
   readonly type: string;
-  /** Of SHOW CREATE TABLE: StarRocks has a query in no other form. Names in it may lack their database. */
+  /**
+   * The output of SHOW CREATE TABLE, the only form in which StarRocks shows the query. Names may lack their database.
+   */
   readonly text: string;
 }
 
@@ -19,7 +21,7 @@ export const viewName = (view: View): string =>
 export const lacksSecret = (view: View): boolean =>
   isExternal(view) && /"password" = ""|" = "[^"\n]*\*{3}[^"\n]*"/.test(view.text);
 
-/** @param backends how many can hold a replica: StarRocks refuses a materialized view that asks for more */
+/** @param backends how many BEs can hold a replica: StarRocks refuses a materialized view that asks for more */
 export function viewChange(view: View, backends: number): Change {
   const text = view.text
     .replace(/;\s*$/, '')
