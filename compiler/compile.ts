@@ -1,21 +1,21 @@
 import type { ClusterJson } from './contract/cluster-json.ts';
-import { readPrevious } from './contract/read-previous.ts';
+import { readPreviousClusterJson } from './contract/read-previous.ts';
 import type { Diagnostic } from './diagnostics/diagnostic.ts';
-import { emit } from './emit/emit.ts';
+import { emitCluster } from './emit/emit.ts';
 import type { EmittedFile } from './emit/host-folder.ts';
-import { digestsIn, readDigests } from './emit/kept-digests.ts';
-import { wishesOf } from './emit/wish.ts';
-import type { Taken } from './forms/clean-form.ts';
+import { digestsInClusterJson, parseDigestsFile } from './emit/kept-digests.ts';
+import { declaredDigestsOf } from './emit/wish.ts';
+import type { NormalizedValue } from './forms/clean-form.ts';
 import { readCluster } from './read.ts';
 import type { OtherCluster } from './rules/other-clusters.ts';
 
-export interface Compiled {
+export interface CompileResult {
   /** Files of generated/ by path; null if any diagnostic is an error. */
   readonly files: ReadonlyMap<string, EmittedFile> | null;
   readonly clusterJson: ClusterJson | null;
   readonly diagnostics: readonly Diagnostic[];
   /** The values and characters that were written in another form, each with the clean form that was read instead. */
-  readonly taken: readonly Taken[];
+  readonly taken: readonly NormalizedValue[];
 }
 
 /**
@@ -41,23 +41,23 @@ export function compile(input: {
   digests?: string | null;
   others?: readonly OtherCluster[];
   conf?: () => string;
-}): Compiled {
-  const previous = readPrevious(input.previous);
+}): CompileResult {
+  const previous = readPreviousClusterJson(input.previous);
   const { cluster, root, diagnostics, taken } = readCluster({ ...input, previous: previous.json });
   if (previous.problem !== null) {
-    const broken = brokenPrevious(input.previousFile ?? 'generated/cluster.json', previous.problem);
+    const broken = brokenPreviousDiagnostic(input.previousFile ?? 'generated/cluster.json', previous.problem);
     return { files: null, clusterJson: null, diagnostics: [broken, ...diagnostics], taken };
   }
   if (cluster === null || root === undefined) return { files: null, clusterJson: null, diagnostics, taken };
   const before = {
-    known: readDigests(input.digests ?? ''),
-    digests: digestsIn(previous.json),
-    wishes: wishesOf(root),
+    known: parseDigestsFile(input.digests ?? ''),
+    digests: digestsInClusterJson(previous.json),
+    wishes: declaredDigestsOf(root),
   };
-  return { ...emit(cluster, before), diagnostics, taken };
+  return { ...emitCluster(cluster, before), diagnostics, taken };
 }
 
-const brokenPrevious = (file: string, { line, message }: { line: number; message: string }): Diagnostic => ({
+const brokenPreviousDiagnostic = (file: string, { line, message }: { line: number; message: string }): Diagnostic => ({
   code: 'E_PREVIOUS',
   severity: 'error',
   file,

@@ -1,50 +1,50 @@
 import type { SshAccess } from './contract/cluster-json.ts';
 import type { Diagnostic } from './diagnostics/diagnostic.ts';
-import { type Finding, findingAt, placeFindings, severityOf } from './diagnostics/finding.ts';
-import { type Taken, takeForms, takenIn } from './forms/clean-form.ts';
+import { relocateFinding, type SourceFinding, severityOf, toDiagnostics } from './diagnostics/finding.ts';
+import { type NormalizedValue, normalizeValues, withCharacterEdits } from './forms/clean-form.ts';
 import type { Be, Cluster, Host } from './model/cluster.ts';
 import { monitoringKinds } from './monitoring/tool-kinds.ts';
-import { allocatePorts, type PortAnswer, type PortRequest } from './ports/allocate.ts';
-import { readAllocations } from './ports/previous.ts';
-import { backupOf } from './rules/backup.ts';
+import { type AllocatedPorts, allocatePorts, type PortRequest } from './ports/allocate.ts';
+import { readPreviousPorts } from './ports/previous.ts';
+import { backupSettingsOf } from './rules/backup.ts';
 import { checkRules } from './rules/check-rules.ts';
-import { ownConfText } from './rules/conf.ts';
+import { userConfLines } from './rules/conf.ts';
 import { type ConfPorts, confPortsOfBe, confPortsOfFe } from './rules/conf-ports.ts';
-import { secretLines, secretVariables } from './rules/conf-secrets.ts';
+import { secretConfLines, secretEnvMapping } from './rules/conf-secrets.ts';
 import { containerFiles } from './rules/container-files.ts';
-import { type Draft, type DraftBe, type DraftHost, draftOf } from './rules/draft.ts';
-import { defaultStorage, folderOfInstance } from './rules/folders.ts';
-import { registryLogin } from './rules/images.ts';
-import { withKnownSecrets } from './rules/known-secrets.ts';
+import { type ClusterDraft, type DraftBe, type DraftHost, draftOf } from './rules/draft.ts';
+import { defaultStorageFolder, folderOfInstance } from './rules/folders.ts';
+import { registryLoginOf } from './rules/images.ts';
+import { downgradeKnownSecrets } from './rules/known-secrets.ts';
 import { type MemoryPlan, planMemory } from './rules/memory.ts';
-import { monitoringOn, monitoringPorts } from './rules/monitoring.ts';
+import { monitoringOnHost, monitoringPorts } from './rules/monitoring.ts';
 import { checkOtherClusters, type OtherCluster } from './rules/other-clusters.ts';
-import { fileOfOtherTool } from './rules/other-tools.ts';
-import { passwordVariable, userOf } from './rules/password.ts';
-import { proxyOn, proxyPorts } from './rules/proxy.ts';
-import { renameKeys } from './rules/renamed-keys.ts';
-import { sharedData, sharedDataLines, sharedDataPorts } from './rules/shared-data.ts';
-import { sizeOf } from './rules/size.ts';
-import { withoutHaste } from './rules/whole-cluster.ts';
-import { CLUSTER, HOST, type HostValues } from './schema/cluster-yaml.ts';
-import { mendEntries } from './schema/entry-slips.ts';
-import { placeKeys } from './schema/misplaced.ts';
-import { settle } from './schema/settings.ts';
-import { validate } from './schema/validate.ts';
-import { asMeant } from './source/as-meant.ts';
-import { decode } from './source/decode.ts';
-import type { Node } from './source/node.ts';
-import { parse } from './source/parse.ts';
+import { checkFileOfOtherTool } from './rules/other-tools.ts';
+import { deployUserOf, passwordVariable } from './rules/password.ts';
+import { proxyOnHost, proxyPorts } from './rules/proxy.ts';
+import { renameLegacyKeys } from './rules/renamed-keys.ts';
+import { sharedDataBucket, sharedDataConfLines, sharedDataPorts } from './rules/shared-data.ts';
+import { parseLocatedSize } from './rules/size.ts';
+import { dropPrematureAdvice } from './rules/whole-cluster.ts';
+import { CLUSTER_SCHEMA, HOST_SCHEMA, type HostValues } from './schema/cluster-yaml.ts';
+import { repairEntries } from './schema/entry-slips.ts';
+import { relocateMisplacedKeys } from './schema/misplaced.ts';
+import { applyDefaults } from './schema/settings.ts';
+import { validateAgainstSchema } from './schema/validate.ts';
+import { normalizeSource } from './source/as-meant.ts';
+import { decodeClusterFile } from './source/decode.ts';
+import type { YamlNode } from './source/node.ts';
+import { parseClusterYaml } from './source/parse.ts';
 
-export interface ReadCluster {
+export interface ClusterReading {
   /** null if any diagnostic is an error. */
   readonly cluster: Cluster | null;
   /** The parsed file with every value in its clean form. Present only if `cluster` is not null. */
-  readonly root?: Node;
+  readonly root?: YamlNode;
   /** In the order of the file. */
   readonly diagnostics: Diagnostic[];
   /** The values and characters that were written in another form, each with the clean form that was read instead. */
-  readonly taken: readonly Taken[];
+  readonly taken: readonly NormalizedValue[];
 }
 
 /**
@@ -64,32 +64,33 @@ export function readCluster(input: {
   tried?: boolean;
   others?: readonly OtherCluster[];
   conf?: () => string;
-}): ReadCluster {
-  const { text: written, findings: saved } = decode(input.text);
-  const { text, characters, placed: inFile } = asMeant(written);
+}): ClusterReading {
+  const { text: written, findings: saved } = decodeClusterFile(input.text);
+  const { text, characters, placed: inFile } = normalizeSource(written);
   const before = { json: input.previous, conf: input.conf ?? (() => '') };
-  const place = (findings: readonly Finding[]): Diagnostic[] =>
-    placeFindings([...saved, ...findings.map(one => findingAt(one, inFile))], input.file, written);
+  const place = (findings: readonly SourceFinding[]): Diagnostic[] =>
+    toDiagnostics([...saved, ...findings.map(one => relocateFinding(one, inFile))], input.file, written);
   if (saved.some(({ code }) => severityOf(code) === 'error'))
     return { cluster: null, diagnostics: place([]), taken: [] };
-  const { root, findings: unparsable } = parse(text);
-  if (root === null) return { cluster: null, diagnostics: place(unparsable), taken: takenIn([], characters) };
-  const foreign = fileOfOtherTool(root, input.file);
+  const { root, findings: unparsable } = parseClusterYaml(text);
+  if (root === null)
+    return { cluster: null, diagnostics: place(unparsable), taken: withCharacterEdits([], characters) };
+  const foreign = checkFileOfOtherTool(root, input.file);
   if (foreign !== undefined) return { cluster: null, diagnostics: place([foreign]), taken: [] };
-  const mended = mendEntries(root);
-  const renamed = renameKeys(mended.root);
-  const placed = placeKeys(renamed.root);
-  const { root: clean, taken: values } = takeForms(placed.root);
-  const taken = takenIn(
+  const mended = repairEntries(root);
+  const renamed = renameLegacyKeys(mended.root);
+  const placed = relocateMisplacedKeys(renamed.root);
+  const { root: clean, taken: values } = normalizeValues(placed.root);
+  const taken = withCharacterEdits(
     values.map(one => ({ ...one, at: inFile(one.at) })),
     characters,
   );
   const draft = draftOf(clean);
-  const ports = allocatePorts(portRequest(draft), readAllocations(input.previous, input.tried));
-  const found = [...checkRules(draft, validate(clean)), ...ports.findings];
-  const findings = withoutHaste([
+  const ports = allocatePorts(portRequest(draft), readPreviousPorts(input.previous, input.tried));
+  const found = [...checkRules(draft, validateAgainstSchema(clean)), ...ports.findings];
+  const findings = dropPrematureAdvice([
     ...[...mended.findings, ...renamed.findings, ...placed.findings],
-    ...withKnownSecrets(found, text, before),
+    ...downgradeKnownSecrets(found, text, before),
   ]);
   const diagnostics = place(findings);
   if (diagnostics.some(({ severity }) => severity === 'error')) return { cluster: null, diagnostics, taken };
@@ -101,7 +102,7 @@ export function readCluster(input: {
     : { cluster: null, diagnostics: place([...findings, ...shared]), taken };
 }
 
-function portRequest(draft: Draft): PortRequest {
+function portRequest(draft: ClusterDraft): PortRequest {
   const { fe_ports, hosts } = draft;
   const sharedPorts = sharedDataPorts(draft);
   return {
@@ -118,8 +119,8 @@ function portRequest(draft: Draft): PortRequest {
   };
 }
 
-function clusterOf(draft: Draft, ports: PortAnswer): Cluster {
-  const { cluster, starrocks, images, master_host, ...settings } = settle(CLUSTER, draft);
+function clusterOf(draft: ClusterDraft, ports: AllocatedPorts): Cluster {
+  const { cluster, starrocks, images, master_host, ...settings } = applyDefaults(CLUSTER_SCHEMA, draft);
   const { registry, login, ...named } = images;
   const version = starrocks.version ?? '';
   const usual = (name: string): string => (registry === null ? name : `${registry}/${name}`);
@@ -129,9 +130,9 @@ function clusterOf(draft: Draft, ports: PortAnswer): Cluster {
     version,
     master_host: master_host ?? '',
     fe_ports: ports.fe,
-    shared_data: sharedData(draft),
-    backup: backupOf(draft),
-    user: userOf(draft),
+    shared_data: sharedDataBucket(draft),
+    backup: backupSettingsOf(draft),
+    user: deployUserOf(draft),
     password_env: passwordVariable(draft),
     images: {
       ...named,
@@ -146,15 +147,15 @@ function clusterOf(draft: Draft, ports: PortAnswer): Cluster {
       haproxy:
         draft.images.haproxy === undefined && registry !== null ? usual(`library/${named.haproxy}`) : named.haproxy,
     },
-    registry_login: registryLogin(registry, login),
+    registry_login: registryLoginOf(registry, login),
     hosts: draft.hosts.map((host, position) => hostOf(host, ports.be[position] ?? [], draft)),
   };
 }
 
-function hostOf(host: DraftHost, ports: PortAnswer['be'][number], draft: Draft): Host {
+function hostOf(host: DraftHost, ports: AllocatedPorts['be'][number], draft: ClusterDraft): Host {
   const address = host.address?.value ?? '';
   const memory = planMemory(host);
-  const settings = settle(HOST, host);
+  const settings = applyDefaults(HOST_SCHEMA, host);
   return {
     ...settings,
     address,
@@ -166,17 +167,21 @@ function hostOf(host: DraftHost, ports: PortAnswer['be'][number], draft: Draft):
             role: host.fe,
             heap_mib: memory.heap_mib,
             container_memory: memory.fe_container,
-            conf: { ...sharedDataLines(draft), ...ownConfText(host.fe_conf), ...secretLines(host.fe_secrets) },
-            conf_ports: numbers({ ...sharedDataPorts(draft), ...confPortsOfFe(host.fe_conf) }),
+            conf: {
+              ...sharedDataConfLines(draft),
+              ...userConfLines(host.fe_conf),
+              ...secretConfLines(host.fe_secrets),
+            },
+            conf_ports: portNumbers({ ...sharedDataPorts(draft), ...confPortsOfFe(host.fe_conf) }),
             files: containerFiles(host.fe_files, 'fe'),
-            secrets: secretVariables(host.fe_secrets),
+            secrets: secretEnvMapping(host.fe_secrets),
           },
     be: ports.flatMap((bePorts, position) => {
       const be = host.be[position];
       return be === undefined ? [] : [beOf(host, be, bePorts, memory.be[position])];
     }),
-    monitoring: monitoringOn(address, draft),
-    proxy: proxyOn(address, draft),
+    monitoring: monitoringOnHost(address, draft),
+    proxy: proxyOnHost(address, draft),
   };
 }
 
@@ -193,21 +198,21 @@ function beOf(host: DraftHost, be: DraftBe, ports: Be['ports'], share: MemoryPla
     storage: (storage.length > 0 ? storage : [undefined]).map((folder, position) => ({
       // Naming the default folder explicitly must change nothing, or the state folder of the BE would move.
       path:
-        position === 0 && folder?.path.value === defaultStorage(host.deploy_dir.value, index)
+        position === 0 && folder?.path.value === defaultStorageFolder(host.deploy_dir.value, index)
           ? null
           : (folder?.path.value ?? null),
       medium: folder?.medium?.value ?? null,
-      capacity: sizeOf(folder?.capacity)?.value ?? null,
+      capacity: parseLocatedSize(folder?.capacity)?.value ?? null,
     })),
-    conf: { ...ownConfText(conf), ...secretLines(host.be_secrets) },
-    conf_ports: numbers(confPortsOfBe(conf)),
+    conf: { ...userConfLines(conf), ...secretConfLines(host.be_secrets) },
+    conf_ports: portNumbers(confPortsOfBe(conf)),
     folders: { log: folderOfInstance(be_log?.value, index), spill: folderOfInstance(be_spill?.value, index) },
     files: containerFiles(host.be_files, 'be'),
-    secrets: secretVariables(host.be_secrets),
+    secrets: secretEnvMapping(host.be_secrets),
   };
 }
 
-const numbers = (ports: ConfPorts): Record<string, number> =>
+const portNumbers = (ports: ConfPorts): Record<string, number> =>
   Object.fromEntries(Object.entries(ports).map(([name, { value }]) => [name, value]));
 
 function sshOf({ ssh_host, port, user, sudo, host_key, bastion }: HostValues['ssh'], address: string): SshAccess {

@@ -1,5 +1,5 @@
-import { hostPort, isName } from '../contract/address.ts';
-import { NOTICE } from '../emit/notice.ts';
+import { hostPort, isNameAddress } from '../contract/address.ts';
+import { GENERATED_NOTICE } from '../emit/notice.ts';
 import { sha256 } from '../emit/sha256.ts';
 import type { ClientProxy, Cluster } from '../model/cluster.ts';
 import followLoads from '../scripts/follow-loads.lua';
@@ -8,7 +8,7 @@ import followLoads from '../scripts/follow-loads.lua';
 const HEALTH_ADDRESS = '127.0.0.112';
 
 /** Where HAProxy tells keepalived whether it can serve clients. */
-export const healthUrl = ({ http_port }: ClientProxy): string => `http://${HEALTH_ADDRESS}:${http_port}/health`;
+export const haproxyHealthUrl = ({ http_port }: ClientProxy): string => `http://${HEALTH_ADDRESS}:${http_port}/health`;
 
 const healthFrontend = ({ http_port }: ClientProxy): string => `
 # keepalived asks here. A proxy that reaches no FE leaves the address to another one.
@@ -33,14 +33,14 @@ export function haproxyConfig({ hosts, fe_ports }: Cluster, own: string, proxy: 
       .map(fe => `  server ${fe} ${hostPort(fe, to)}${more.replace('NAME', fe)}\n`)
       .join('');
   const names = hosts
-    .filter(host => isName(host.address) && (host.fe !== null || host.be.length > 0))
+    .filter(host => isNameAddress(host.address) && (host.fe !== null || host.be.length > 0))
     .map(({ address: name }) => `  server ${name} ${hostPort(name, health)}\n`);
   // With a host name, listen on all addresses: the machine may resolve its own name to a loopback address.
-  const listen = isName(own) ? '' : own;
+  const listen = isNameAddress(own) ? '' : own;
   // With `transparent`, HAProxy listens on an address that the machine does not have yet (IP_FREEBIND, without a capability).
   const binds = (at: number): string =>
     `bind ${hostPort(listen, at)}${address === null || listen === '' ? '' : `\n  bind ${hostPort(address, at)} transparent`}`;
-  return `# ${NOTICE} HAProxy reads this file again when it changes.
+  return `# ${GENERATED_NOTICE} HAProxy reads this file again when it changes.
 global
   log stdout format raw local0 notice
   # HAProxy takes memory for as many connections as the machine allows it files.

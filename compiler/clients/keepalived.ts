@@ -1,10 +1,10 @@
 import type { ToolName } from '../contract/cluster-json.ts';
-import { TOOL_DATA } from '../contract/tool-data.ts';
-import { type ComposeService, confined, logAndLabels } from '../emit/compose.ts';
+import { TOOL_DATA_FOLDERS } from '../contract/tool-data.ts';
+import { type ComposeService, confinedToolService, loggingAndLabels } from '../emit/compose.ts';
 import { type MountedFile, mountedFile } from '../emit/mounted-file.ts';
 import type { Host } from '../model/cluster.ts';
 import keepalived from '../scripts/keepalived.sh';
-import { healthUrl } from './haproxy-config.ts';
+import { haproxyHealthUrl } from './haproxy-config.ts';
 
 const NAME = 'starrocks-keepalived';
 const CONFIG = '/etc/starrocks-keepalived';
@@ -18,14 +18,14 @@ export const keepalivedServices = ({ proxy }: Host): (readonly [ToolName, Compos
           NAME,
           {
             // keepalived sets an address, and sends VRRP and ARP packets. Its folders may belong to the SSH user.
-            ...confined('keepalived', 'NET_ADMIN', 'NET_RAW'),
+            ...confinedToolService('keepalived', 'NET_ADMIN', 'NET_RAW'),
             restart: 'unless-stopped',
-            ...logAndLabels(NAME, 'KEEPALIVED'),
+            ...loggingAndLabels(NAME, 'KEEPALIVED'),
             // keepalived has no official image, and the unofficial ones have different entrypoints.
             entrypoint: ['sh', `${CONFIG}/keepalived.sh`],
-            command: [TOOL_DATA.keepalived, proxy.address],
+            command: [TOOL_DATA_FOLDERS.keepalived, proxy.address],
             tmpfs: ['/run'],
-            volumes: [`./conf/keepalived:${CONFIG}:ro`, `./data/keepalived:${TOOL_DATA.keepalived}`],
+            volumes: [`./conf/keepalived:${CONFIG}:ro`, `./data/keepalived:${TOOL_DATA_FOLDERS.keepalived}`],
           },
         ],
       ];
@@ -39,7 +39,7 @@ export function keepalivedFiles({ address: own, proxy }: Host): MountedFile[] {
     // Priorities must differ, or machines would take a free address at the same moment. VRRP reserves 255 for the owner
     // of an address.
     priority: Math.max(1, 250 - 20 * proxy.hosts.indexOf(own)),
-    health: healthUrl(proxy),
+    health: haproxyHealthUrl(proxy),
   };
   const lines = Object.entries(settings).map(([name, value]) => `${name} ${value}\n`);
   return [

@@ -1,6 +1,6 @@
 import type { ToolName } from '../contract/cluster-json.ts';
-import { TOOL_DATA } from '../contract/tool-data.ts';
-import { type ComposeService, confined, logAndLabels } from '../emit/compose.ts';
+import { TOOL_DATA_FOLDERS } from '../contract/tool-data.ts';
+import { type ComposeService, confinedToolService, loggingAndLabels } from '../emit/compose.ts';
 import { type MountedFile, mountedFile } from '../emit/mounted-file.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
 import followLoads from '../scripts/follow-loads.lua';
@@ -14,30 +14,30 @@ const NAME = 'starrocks-haproxy';
 const CONFIG = '/usr/local/etc/haproxy';
 
 /** On some machines, Docker starts no container with more open files than `ulimits` says. */
-const files = ({ nofile }: Host['ulimits']): number => Math.min(50_000, nofile);
+const openFilesLimit = ({ nofile }: Host['ulimits']): number => Math.min(50_000, nofile);
 
 /** Returns the HAProxy service of the host; none if the host is not in `clients.hosts`. */
-export const proxyServices = ({ proxy, ulimits }: Host): (readonly [ToolName, ComposeService])[] =>
+export const haproxyServices = ({ proxy, ulimits }: Host): (readonly [ToolName, ComposeService])[] =>
   proxy === null
     ? []
     : [
         [
           NAME,
           {
-            ...confined('haproxy'),
+            ...confinedToolService('haproxy'),
             restart: 'unless-stopped',
-            ...logAndLabels(NAME, 'HAPROXY'),
-            command: ['sh', `${CONFIG}/haproxy.sh`, TOOL_DATA.haproxy],
-            ulimits: { nofile: { soft: files(ulimits), hard: files(ulimits) } },
+            ...loggingAndLabels(NAME, 'HAPROXY'),
+            command: ['sh', `${CONFIG}/haproxy.sh`, TOOL_DATA_FOLDERS.haproxy],
+            ulimits: { nofile: { soft: openFilesLimit(ulimits), hard: openFilesLimit(ulimits) } },
             // Let open connections finish their work, but not for long: pooled connections never close by themselves.
             stop_grace_period: '30s',
-            volumes: [`./conf/haproxy:${CONFIG}:ro`, `./data/haproxy:${TOOL_DATA.haproxy}`],
+            volumes: [`./conf/haproxy:${CONFIG}:ro`, `./data/haproxy:${TOOL_DATA_FOLDERS.haproxy}`],
           },
         ],
       ];
 
 /** Returns the files that HAProxy mounts. Those that name no service are reloaded on a change, without a restart. */
-export function proxyFiles(cluster: Cluster, { address: own, proxy }: Host): MountedFile[] {
+export function haproxyFiles(cluster: Cluster, { address: own, proxy }: Host): MountedFile[] {
   if (proxy === null) return [];
 
   // With a moving address, list no other proxies, so that HAProxy closes its connections when it stops. It must do so

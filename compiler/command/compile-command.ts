@@ -1,20 +1,28 @@
 /** Compiles the cluster file into a folder. */
 import { watch } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { type Compiled, compile } from '../compile.ts';
+import { type CompileResult, compile } from '../compile.ts';
 import { renderAsAnnotations } from '../diagnostics/annotation.ts';
 import { plural } from '../diagnostics/counted.ts';
 import type { Diagnostic } from '../diagnostics/diagnostic.ts';
 import { renderAsJson } from '../diagnostics/json.ts';
 import { renderForTerminal } from '../diagnostics/terminal.ts';
-import { DIGESTS } from '../emit/kept-digests.ts';
-import { toldForms } from '../forms/told.ts';
+import { DIGESTS_FILE } from '../emit/kept-digests.ts';
+import { summarizeNormalized } from '../forms/told.ts';
 import { decodeText } from '../source/decode.ts';
-import { type Difference, differences, writtenFiles } from '../stale/difference.ts';
-import { renderStale, renderWritten } from '../stale/render.ts';
-import { confIn, named, outFolder, readIfThere, readTree, recover, replace } from './compiled-folder.ts';
-import { finish, Refusal, readClusterFile, say } from './finish.ts';
-import { isFirstDraft, withKnownPorts } from './known-ports.ts';
+import { compareWithCompiled, type FileDifference, filesOfLastCompile } from '../stale/difference.ts';
+import { renderStaleFiles, renderWrittenFiles } from '../stale/render.ts';
+import {
+  listPathsIn,
+  readCompiledConf,
+  readCompiledFolder,
+  readTextIfExists,
+  recoverCompiledFolder,
+  replaceCompiledFolder,
+  resolveOutFolder,
+} from './compiled-folder.ts';
+import { CompilerRefusal, printToStdout, readClusterFile, runCompilerCommand } from './finish.ts';
+import { isNeverCommitted, withMainBranchPorts } from './known-ports.ts';
 import { otherClusters } from './other-clusters.ts';
 
 interface CompileOptions {
@@ -31,31 +39,31 @@ interface CompileOptions {
  * @returns the exit code: 0 if the files are current or written, 1 if the cluster file is invalid, 2 if files are stale
  */
 function runCompile(options: CompileOptions): number {
-  const out = outFolder(options);
-  if (options.check !== true) recover(out);
+  const out = resolveOutFolder(options);
+  if (options.check !== true) recoverCompiledFolder(out);
   const text = readClusterFile(options.cluster);
   const previousFile = join(options.out, 'cluster.json');
-  const previous = readIfThere(previousFile);
-  const digests = readIfThere(join(options.out, DIGESTS));
-  const compiled = compile({ ...lastCompile(options), file: options.cluster, text, previousFile, digests });
+  const previous = readTextIfExists(previousFile);
+  const digests = readTextIfExists(join(options.out, DIGESTS_FILE));
+  const compiled = compile({ ...readCompileContext(options), file: options.cluster, text, previousFile, digests });
   if (options.json === true) process.stdout.write(renderAsJson(compiled.diagnostics));
   else
-    tellDiagnostics(
+    printDiagnostics(
       compiled.diagnostics,
       new Map([
         [options.cluster, decodeText(text)],
         [previousFile, previous ?? ''],
       ]),
     );
-  const forms = options.json === true ? null : toldForms(compiled.taken, decodeText(text));
-  if (forms !== null) say(forms);
+  const forms = options.json === true ? null : summarizeNormalized(compiled.taken, decodeText(text));
+  if (forms !== null) printToStdout(forms);
   if (compiled.files === null) return 1;
-  const written = writtenFiles(previous);
-  const found = readTree(out, compiled.files);
-  const changes = differences(compiled.files, found, written);
+  const written = filesOfLastCompile(previous);
+  const found = readCompiledFolder(out, compiled.files);
+  const changes = compareWithCompiled(compiled.files, found, written);
   if (options.check === true) {
     if (changes.length === 0) return 0;
-    const stale = renderStale(changes, compiled.files, found, { out: options.out, cluster: options.cluster });
+    const stale = renderStaleFiles(changes, compiled.files, found, { out: options.out, cluster: options.cluster });
     (options.json === true ? process.stderr : process.stdout).write(stale);
     return 2;
   }
@@ -66,7 +74,7 @@ function runCompile(options: CompileOptions): number {
 /**
  * Reads the inputs of a compile other than the cluster file: the previous output, and the repository's other clusters.
  */
-export function lastCompile({
+export function readCompileContext({
   cluster,
   out,
 }: Pick<CompileOptions, 'cluster' | 'out'>): Required<
@@ -74,41 +82,42 @@ export function lastCompile({
 > {
   const file = join(out, 'cluster.json');
   return {
-    previous: withKnownPorts(file, readIfThere(file)),
-    tried: isFirstDraft(file),
+    previous: withMainBranchPorts(file, readTextIfExists(file)),
+    tried: isNeverCommitted(file),
     others: otherClusters(cluster),
-    conf: () => confIn(out),
+    conf: () => readCompiledConf(out),
   };
 }
 
 function write(
   out: string,
   options: CompileOptions,
-  { files, clusterJson }: Compiled,
-  changes: readonly Difference[],
+  { files, clusterJson }: CompileResult,
+  changes: readonly FileDifference[],
 ): void {
-  const of = (kind: Difference['kind']): string[] => changes.filter(one => one.kind === kind).map(({ path }) => path);
+  const of = (kind: FileDifference['kind']): string[] =>
+    changes.filter(one => one.kind === kind).map(({ path }) => path);
   const inTheWay = of('in the way');
   if (inTheWay.length > 0) {
-    throw new Refusal(
-      `${named(options.out, inTheWay)} ${inTheWay.length === 1 ? 'is' : 'are'} in the way: the compiler writes there, but did not write ${inTheWay.length === 1 ? 'this file' : 'these files'}. Move them away, or name another folder with --out FOLDER. (If only cluster.json was lost, \`git checkout HEAD -- ${options.out}\` restores it.)`,
+    throw new CompilerRefusal(
+      `${listPathsIn(options.out, inTheWay)} ${inTheWay.length === 1 ? 'is' : 'are'} in the way: the compiler writes there, but did not write ${inTheWay.length === 1 ? 'this file' : 'these files'}. Move them away, or name another folder with --out FOLDER. (If only cluster.json was lost, \`git checkout HEAD -- ${options.out}\` restores it.)`,
     );
   }
   const foreign = of('foreign');
   const own = changes.filter(({ kind }) => kind !== 'foreign');
-  if (own.length > 0) replace(out, files ?? new Map(), foreign);
+  if (own.length > 0) replaceCompiledFolder(out, files ?? new Map(), foreign);
   if (options.json === true) return;
-  if (own.length > 0 && options.brief !== true) process.stdout.write(renderWritten(own, options.out));
+  if (own.length > 0 && options.brief !== true) process.stdout.write(renderWrittenFiles(own, options.out));
   if (foreign.length > 0)
     process.stderr.write(
-      `warning: the compiler did not write ${named(options.out, foreign)}. They stay for now: move them out of ${options.out}.\n`,
+      `warning: the compiler did not write ${listPathsIn(options.out, foreign)}. They stay for now: move them out of ${options.out}.\n`,
     );
   const machines = `${plural(clusterJson?.hosts.length ?? 0, 'machine')} of ${clusterJson?.cluster}`;
-  say(own.length > 0 ? `compiled for ${machines}` : `${options.out} is up to date: ${machines}`);
+  printToStdout(own.length > 0 ? `compiled for ${machines}` : `${options.out} is up to date: ${machines}`);
 }
 
 /** @param texts of the files in which the diagnostics have their places, by name */
-export function tellDiagnostics(diagnostics: readonly Diagnostic[], texts: ReadonlyMap<string, string>): void {
+export function printDiagnostics(diagnostics: readonly Diagnostic[], texts: ReadonlyMap<string, string>): void {
   if (process.env['GITHUB_ACTIONS'] === 'true') process.stdout.write(renderAsAnnotations(diagnostics));
   const colour = process.stderr.isTTY && !process.env['NO_COLOR'] ? 'always' : 'never';
   for (const [file, text] of texts) {
@@ -126,18 +135,18 @@ function watchCluster(options: CompileOptions): void {
     if (name !== basename(options.cluster)) return;
     clearTimeout(soon);
     soon = setTimeout(() => {
-      process.exitCode = finish(() => runCompile(options));
+      process.exitCode = runCompilerCommand(() => runCompile(options));
     }, 50);
   });
 }
 
 /** Compiles for a command that needs the files, and prints every mistake. */
 export const compileNow = (options: Pick<CompileOptions, 'cluster' | 'out'>): number =>
-  finish(() => runCompile({ ...options, brief: true }));
+  runCompilerCommand(() => runCompile({ ...options, brief: true }));
 
 /** Compiles once, and with `watch` again after each save. @returns the exit code of the first compile */
 export const compileOrWatch = (options: CompileOptions): number =>
-  finish(() => {
+  runCompilerCommand(() => {
     // Watch before the first compile, or a save during it would be lost.
     if (options.watch === true) watchCluster(options);
     return runCompile(options);

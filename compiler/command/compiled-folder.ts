@@ -12,28 +12,28 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
-import { someNames } from '../diagnostics/counted.ts';
-import { visible } from '../diagnostics/visible.ts';
+import { abbreviateList } from '../diagnostics/counted.ts';
+import { replaceControlCharacters } from '../diagnostics/visible.ts';
 import type { EmittedFile } from '../emit/host-folder.ts';
 import { isConfFile } from '../emit/service-folders.ts';
-import { type FoundFile, writtenFiles } from '../stale/difference.ts';
-import { Refusal } from './finish.ts';
+import { type FoundFile, filesOfLastCompile } from '../stale/difference.ts';
+import { CompilerRefusal } from './finish.ts';
 
 /** Follows a link in `--out`, because the compiler would otherwise replace the link and not the folder. */
-export function outFolder({ out, cluster }: { readonly out: string; readonly cluster: string }): string {
+export function resolveOutFolder({ out, cluster }: { readonly out: string; readonly cluster: string }): string {
   const folder = existsSync(out) ? realpathSync(out) : resolve(out);
   // The compiler replaces the whole folder, so the folder must not hold the repository.
   for (const kept of [process.cwd(), dirname(resolve(cluster))]) {
     const inside = relative(folder, kept);
     if (inside === '' || !inside.startsWith('..'))
-      throw new Refusal(`${out} holds more than compiled files. Name a folder of its own with --out FOLDER.`);
+      throw new CompilerRefusal(`${out} holds more than compiled files. Name a folder of its own with --out FOLDER.`);
   }
   return folder;
 }
 
 const isMissing = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ENOENT';
 
-export function readIfThere(file: string): string | null {
+export function readTextIfExists(file: string): string | null {
   try {
     return readFileSync(file, 'utf8');
   } catch (error) {
@@ -42,16 +42,16 @@ export function readIfThere(file: string): string | null {
   }
 }
 
-export const named = (out: string, paths: readonly string[]): string =>
-  visible(
-    someNames(
+export const listPathsIn = (out: string, paths: readonly string[]): string =>
+  replaceControlCharacters(
+    abbreviateList(
       paths.map(path => join(out, path)),
       5,
     ),
   );
 
 /** Finds everything below `folder` that is not a folder, by path. Reads only files to which the compiler writes. */
-export function readTree(folder: string, compiled: ReadonlyMap<string, EmittedFile>): Map<string, FoundFile> {
+export function readCompiledFolder(folder: string, compiled: ReadonlyMap<string, EmittedFile>): Map<string, FoundFile> {
   const found = new Map<string, FoundFile>();
   const visit = (prefix: string): void => {
     for (const entry of readdirSync(join(folder, prefix), { withFileTypes: true })) {
@@ -69,21 +69,21 @@ export function readTree(folder: string, compiled: ReadonlyMap<string, EmittedFi
 }
 
 /** Returns the lines of all conf and Compose files in a compiled folder; '' if there is none. */
-export function confIn(folder: string): string {
+export function readCompiledConf(folder: string): string {
   const hosts = join(folder, 'hosts');
   if (!existsSync(hosts)) return '';
   const files = readdirSync(hosts, { recursive: true, encoding: 'utf8' }).filter(path => {
     const inHost = path.split(sep).slice(1).join('/');
     return inHost === 'docker-compose.yml' || isConfFile(inHost);
   });
-  return files.map(file => readIfThere(join(hosts, file)) ?? '').join('\n');
+  return files.map(file => readTextIfExists(join(hosts, file)) ?? '').join('\n');
 }
 
 /**
  * Names folders beside `out`, on the same disk, so that renames can swap them: the new tree, the old tree, and the tree
  * to delete.
  */
-function beside(out: string): { next: string; previous: string; rubbish: string } {
+function swapFolders(out: string): { next: string; previous: string; rubbish: string } {
   const named = (suffix: string): string => join(dirname(out), `.${basename(out)}.${suffix}`);
   return { next: named('next'), previous: named('previous'), rubbish: named('rubbish') };
 }
@@ -91,8 +91,12 @@ function beside(out: string): { next: string; previous: string; rubbish: string 
 const remove = (path: string): void => rmSync(path, { recursive: true, force: true });
 
 /** Writes the new tree beside the old one and then swaps them: after a kill at any moment, one of them is complete. */
-export function replace(out: string, files: ReadonlyMap<string, EmittedFile>, foreign: readonly string[]): void {
-  const { next, previous, rubbish } = beside(out);
+export function replaceCompiledFolder(
+  out: string,
+  files: ReadonlyMap<string, EmittedFile>,
+  foreign: readonly string[],
+): void {
+  const { next, previous, rubbish } = swapFolders(out);
   try {
     const folders = new Set([...files.keys(), ...foreign].map(path => dirname(join(next, path))));
     for (const folder of folders) mkdirSync(folder, { recursive: true });
@@ -107,7 +111,7 @@ export function replace(out: string, files: ReadonlyMap<string, EmittedFile>, fo
     remove(rubbish);
   } catch (error) {
     try {
-      recover(out);
+      recoverCompiledFolder(out);
     } catch {
       // The recovery failed too, and the next run tries it again. Report the first error, because it is the cause.
     }
@@ -116,11 +120,11 @@ export function replace(out: string, files: ReadonlyMap<string, EmittedFile>, fo
 }
 
 /** Cleans up after a killed compile: restores the old tree if the new one is not in place. */
-export function recover(out: string): void {
-  const { next, previous, rubbish } = beside(out);
+export function recoverCompiledFolder(out: string): void {
+  const { next, previous, rubbish } = swapFolders(out);
   if (existsSync(previous)) {
     if (!existsSync(out)) renameSync(previous, out);
-    else retire(out, previous, rubbish);
+    else discardOldTree(out, previous, rubbish);
   }
   remove(rubbish);
   remove(next);
@@ -130,14 +134,14 @@ export function recover(out: string): void {
  * Discards the old tree beside a complete `out`, unless it has the only copy of a file that the compiler did not write.
  * Both trees exist after a kill during the swap, or if somebody restored `out` by other means.
  */
-function retire(out: string, previous: string, rubbish: string): void {
-  const written = writtenFiles(readIfThere(join(previous, 'cluster.json')));
-  const lost = [...readTree(previous, new Map()).keys()].filter(
+function discardOldTree(out: string, previous: string, rubbish: string): void {
+  const written = filesOfLastCompile(readTextIfExists(join(previous, 'cluster.json')));
+  const lost = [...readCompiledFolder(previous, new Map()).keys()].filter(
     path => !written.has(path) && !existsSync(join(out, path)),
   );
   if (lost.length > 0)
-    throw new Refusal(
-      `A compile that was killed left ${named(previous, lost)}, which the compiler did not write. Move such files away, remove ${previous}, and compile again.`,
+    throw new CompilerRefusal(
+      `A compile that was killed left ${listPathsIn(previous, lost)}, which the compiler did not write. Move such files away, remove ${previous}, and compile again.`,
     );
   renameSync(previous, rubbish);
 }

@@ -1,10 +1,10 @@
 /** The clusters of a repository: `cluster.yaml` at the top, and one in each folder of `clusters/`. */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
-import { readKind } from '../forms/kinds.ts';
+import { normalizeKind } from '../forms/kinds.ts';
 import { decodeText } from '../source/decode.ts';
 
-export interface ClusterPlace {
+export interface ClusterLocation {
   /** Name of the folder in `clusters/`, in any characters; null for the cluster at the top of the repository. */
   readonly folder: string | null;
   /** The folder's name; for the cluster at the top, the name that its file declares. */
@@ -16,25 +16,27 @@ export interface ClusterPlace {
   readonly generated: string;
 }
 
-const FOLDERS = 'clusters';
+const CLUSTERS_FOLDER = 'clusters';
 const FILE = 'cluster.yaml';
 /** The other common spelling, which is read if there is no cluster.yaml. */
-const SHORT = 'cluster.yml';
+const ALTERNATIVE_FILE = 'cluster.yml';
 
 /** Tells whether a path in a repository is that of a cluster file. */
 export const isClusterFile = (path: string): boolean => /^(clusters\/[^/]+\/)?cluster\.ya?ml$/.test(path);
 
 /** Finds all clusters of the repository in the folder `top`: the one at the top first, the others by name. */
-export function findClusters(top: string): ClusterPlace[] {
-  const all = join(top, FOLDERS);
+export function findClusters(top: string): ClusterLocation[] {
+  const all = join(top, CLUSTERS_FOLDER);
   const folders = statSync(all, { throwIfNoEntry: false })?.isDirectory() === true ? readdirSync(all).sort() : [];
-  return [null, ...folders].filter(folder => existsSync(fileOf(top, folder))).map(folder => placeOf(top, folder));
+  return [null, ...folders]
+    .filter(folder => existsSync(fileOf(top, folder)))
+    .map(folder => clusterLocation(top, folder));
 }
 
 /** Returns the place of a cluster, also of one that does not exist yet. */
-export function placeOf(top: string, folder: string | null): ClusterPlace {
+export function clusterLocation(top: string, folder: string | null): ClusterLocation {
   const file = fileOf(top, folder);
-  const declares = existsSync(file) ? declaredName(decodeText(readFileSync(file))) : null;
+  const declares = existsSync(file) ? declaredClusterName(decodeText(readFileSync(file))) : null;
   return {
     folder,
     name: folder ?? declares ?? FILE,
@@ -45,16 +47,17 @@ export function placeOf(top: string, folder: string | null): ClusterPlace {
 }
 
 function fileOf(top: string, folder: string | null): string {
-  const own = folder === null ? top : join(top, FOLDERS, folder);
-  return join(own, !existsSync(join(own, FILE)) && existsSync(join(own, SHORT)) ? SHORT : FILE);
+  const own = folder === null ? top : join(top, CLUSTERS_FOLDER, folder);
+  return join(own, !existsSync(join(own, FILE)) && existsSync(join(own, ALTERNATIVE_FILE)) ? ALTERNATIVE_FILE : FILE);
 }
 
 /** Returns the repository's top folder and the cluster's folder if `path` is inside `clusters/`, else null. */
-export function standsIn(path: string): { readonly top: string; readonly folder: string } | null {
+export function enclosingClusterFolder(path: string): { readonly top: string; readonly folder: string } | null {
   // The repository itself can lie in a folder named `clusters`.
   for (let at = resolve(path); !isTop(at) && dirname(at) !== at; at = dirname(at)) {
     const above = dirname(at);
-    if (basename(above) === FOLDERS && isTop(dirname(above))) return { top: dirname(above), folder: basename(at) };
+    if (basename(above) === CLUSTERS_FOLDER && isTop(dirname(above)))
+      return { top: dirname(above), folder: basename(at) };
   }
   return null;
 }
@@ -62,5 +65,5 @@ export function standsIn(path: string): { readonly top: string; readonly folder:
 const isTop = (folder: string): boolean => ['.git', '.github'].some(name => existsSync(join(folder, name)));
 
 /** Finds the cluster's name, even in a cluster.yaml or cluster.json that is otherwise broken. */
-export const declaredName = (text: string): string | null =>
-  readKind('name', /^\s*["']?cluster["']?\s*:\s*["']?([\w. -]+)/m.exec(text)?.[1] ?? '') ?? null;
+export const declaredClusterName = (text: string): string | null =>
+  normalizeKind('name', /^\s*["']?cluster["']?\s*:\s*["']?([\w. -]+)/m.exec(text)?.[1] ?? '') ?? null;

@@ -2,28 +2,29 @@
 import { readFileSync } from 'node:fs';
 
 /** A mistake of the user: the command prints the message without a stack trace. */
-export class Refusal extends Error {}
+export class CompilerRefusal extends Error {}
 
-export const say = (text: string): void => void process.stdout.write(`${text}\n`);
+export const printToStdout = (text: string): void => void process.stdout.write(`${text}\n`);
 
 export function readOrRefuse(file: string, hint: string): Buffer {
   try {
     return readFileSync(file);
   } catch (error) {
-    throw new Refusal(`${file} cannot be read (${(error as NodeJS.ErrnoException).code}). ${hint}`);
+    throw new CompilerRefusal(`${file} cannot be read (${(error as NodeJS.ErrnoException).code}). ${hint}`);
   }
 }
 
 export const readClusterFile = (file: string): Buffer => readOrRefuse(file, 'Name another file with --cluster FILE.');
 
 /** Runs a command and returns its exit code. Prints refusals and disk errors as one line instead of throwing them. */
-export function finish(command: () => number): number {
+export function runCompilerCommand(command: () => number): number {
   try {
     return command();
   } catch (error) {
     const { code, path, message } = error as NodeJS.ErrnoException;
-    if (!(error instanceof Refusal) && code === undefined) throw error;
-    const text = error instanceof Refusal ? message : `${path ?? 'The disk'}: ${code}. The old files are unchanged.`;
+    if (!(error instanceof CompilerRefusal) && code === undefined) throw error;
+    const text =
+      error instanceof CompilerRefusal ? message : `${path ?? 'The disk'}: ${code}. The old files are unchanged.`;
     process.stderr.write(`error: ${text}\n`);
     return 1;
   }

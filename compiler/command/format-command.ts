@@ -2,13 +2,13 @@
 
 import { realpathSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { readPrevious } from '../contract/read-previous.ts';
-import { type Formatted, format, type Step } from '../forms/format.ts';
-import { bothForms } from '../forms/told.ts';
-import { lineAt } from '../source/span.ts';
-import { lastCompile, tellDiagnostics } from './compile-command.ts';
-import { finish, Refusal, readClusterFile, say } from './finish.ts';
-import { writeWhole } from './write-whole.ts';
+import { readPreviousClusterJson } from '../contract/read-previous.ts';
+import { type FormatPass, type FormatResult, formatClusterYaml } from '../forms/format.ts';
+import { writtenAndCleanForm } from '../forms/told.ts';
+import { lineNumberAt } from '../source/span.ts';
+import { printDiagnostics, readCompileContext } from './compile-command.ts';
+import { CompilerRefusal, printToStdout, readClusterFile, runCompilerCommand } from './finish.ts';
+import { writeFileAtomically } from './write-whole.ts';
 
 interface FormatOptions {
   readonly cluster: string;
@@ -18,28 +18,33 @@ interface FormatOptions {
 /** @returns the exit code: 0, 1 if the file does not compile in its clean form, or 2 if `--check` finds something to write */
 function runFormat({ cluster, check }: FormatOptions): number {
   const bytes = readClusterFile(cluster);
-  const last = lastCompile({ cluster, out: join(dirname(cluster), 'generated') });
-  const formatted = format({ ...last, file: cluster, text: bytes, previous: readPrevious(last.previous).json });
+  const last = readCompileContext({ cluster, out: join(dirname(cluster), 'generated') });
+  const formatted = formatClusterYaml({
+    ...last,
+    file: cluster,
+    text: bytes,
+    previous: readPreviousClusterJson(last.previous).json,
+  });
   if (formatted.outcome !== 'proven') throw refusal(cluster, formatted);
   if (Buffer.from(formatted.text).equals(bytes)) {
-    say(`${cluster} has its clean form`);
+    printToStdout(`${cluster} has its clean form`);
     return 0;
   }
-  for (const line of shown(formatted.steps)) say(line);
+  for (const line of shown(formatted.steps)) printToStdout(line);
   if (check === true) return 2;
-  writeWhole(realpathSync(cluster), formatted.text, statSync(cluster).mode);
-  say(`${cluster} written`);
+  writeFileAtomically(realpathSync(cluster), formatted.text, statSync(cluster).mode);
+  printToStdout(`${cluster} written`);
   return 0;
 }
 
 /** Prints the errors, and returns the refusal that ends the command. */
-function refusal(file: string, formatted: Exclude<Formatted, { outcome: 'proven' }>): Refusal {
+function refusal(file: string, formatted: Exclude<FormatResult, { outcome: 'proven' }>): CompilerRefusal {
   if (formatted.outcome === 'would differ')
-    return new Refusal(
+    return new CompilerRefusal(
       `${file} stays as it is: in its clean form, it would mean something else. It compiles as it is.`,
     );
-  tellDiagnostics(formatted.errors, new Map([[file, formatted.text]]));
-  return new Refusal(
+  printDiagnostics(formatted.errors, new Map([[file, formatted.text]]));
+  return new CompilerRefusal(
     formatted.outcome === 'fails'
       ? `${file} stays as it is, because it does not compile.`
       : `${file} stays as it is: the lines above show its clean form, which does not compile.`,
@@ -48,16 +53,16 @@ function refusal(file: string, formatted: Exclude<Formatted, { outcome: 'proven'
 
 const mostLines = 16;
 
-function shown(steps: readonly Step[]): string[] {
+function shown(steps: readonly FormatPass[]): string[] {
   const all = steps.flatMap(({ text, edits }) => edits.map(edit => ({ ...edit, before: text })));
   if (all.length === 0) return ['saved as UTF-8'];
   const lines = all
     .slice(0, all.length > mostLines ? mostLines - 1 : mostLines)
     .map(
       ({ from, to, text, before }) =>
-        `line ${lineAt(before, from)}: ${bothForms(before, { at: { start: from, end: to }, clean: text }, 64).join(' → ')}`,
+        `line ${lineNumberAt(before, from)}: ${writtenAndCleanForm(before, { at: { start: from, end: to }, clean: text }, 64).join(' → ')}`,
     );
   return all.length > lines.length ? [...lines, `… and ${all.length - lines.length} more`] : lines;
 }
 
-export const formatClusterFile = (options: FormatOptions): number => finish(() => runFormat(options));
+export const formatClusterFile = (options: FormatOptions): number => runCompilerCommand(() => runFormat(options));

@@ -2,16 +2,16 @@
 
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { plural, someNames } from '../diagnostics/counted.ts';
-import { visible } from '../diagnostics/visible.ts';
-import { readKind } from '../forms/kinds.ts';
-import { type HostEnv, importEnvFiles, serviceOf } from '../import/import-env-files.ts';
+import { abbreviateList, plural } from '../diagnostics/counted.ts';
+import { replaceControlCharacters } from '../diagnostics/visible.ts';
+import { normalizeKind } from '../forms/kinds.ts';
+import { type HostEnvFiles, importEnvFiles, serviceOfEnvFile } from '../import/import-env-files.ts';
 import { importTopology, isTopology } from '../import/import-topology.ts';
-import type { NotWritten, Written } from '../import/write.ts';
-import { RECOMMENDED } from '../releases/release-table.ts';
+import type { ImportFailure, ImportSuccess } from '../import/write.ts';
+import { RECOMMENDED_RELEASE } from '../releases/release-table.ts';
 import { decodeText } from '../source/decode.ts';
-import { finish, Refusal, readOrRefuse, say } from './finish.ts';
-import { writeWhole } from './write-whole.ts';
+import { CompilerRefusal, printToStdout, readOrRefuse, runCompilerCommand } from './finish.ts';
+import { writeFileAtomically } from './write-whole.ts';
 
 /** Where the cluster file is written. */
 export interface ImportTarget {
@@ -26,11 +26,12 @@ export interface ImportOptions extends ImportTarget {
 }
 
 function runImport(files: readonly string[], { version, ...target }: ImportOptions): number {
-  if (files.length === 0) throw new Refusal('Name the app.env of each host, or a running cluster with --from ADDRESS.');
-  const release = version === undefined ? null : readKind('version', version);
+  if (files.length === 0)
+    throw new CompilerRefusal('Name the app.env of each host, or a running cluster with --from ADDRESS.');
+  const release = version === undefined ? null : normalizeKind('version', version);
   if (release === undefined)
-    throw new Refusal(
-      `--version ${visible(version ?? '')} is no release: write its three numbers, such as ${RECOMMENDED}.`,
+    throw new CompilerRefusal(
+      `--version ${replaceControlCharacters(version ?? '')} is no release: write its three numbers, such as ${RECOMMENDED_RELEASE}.`,
     );
   const [first = ''] = files;
   if (files.length === 1 && isTopologyFile(first)) return importYaml(first, release, target);
@@ -38,8 +39,8 @@ function runImport(files: readonly string[], { version, ...target }: ImportOptio
   const imported = importEnvFiles(hosts, release);
   const others = hosts.flatMap(({ app, services }) => unusedBeside(app.file, services));
   if (imported.text === null) throw refusalOf(imported, [...imported.problems, ...others]);
-  refuseExisting(target);
-  writeImported({ ...imported, notes: [...imported.notes, ...others] }, target);
+  refuseExistingTarget(target);
+  writeImportedFile({ ...imported, notes: [...imported.notes, ...others] }, target);
   return 0;
 }
 
@@ -57,39 +58,42 @@ function importYaml(file: string, release: string | null, target: ImportTarget):
       found,
       found.problems.map(problem => `${file}: ${problem}`),
     );
-  refuseExisting(target);
+  refuseExistingTarget(target);
   const missing = 'The file does not say everything: check version, data folders, and settings of FEs and BEs.';
-  writeImported({ ...found, notes: [...found.notes, missing] }, target);
+  writeImportedFile({ ...found, notes: [...found.notes, missing] }, target);
   return 0;
 }
 
 /** Shows a text that does not compile too, so that a person can finish it by hand. */
-function refusalOf({ draft }: NotWritten, sentences: readonly string[]): Refusal {
+function refusalOf({ draft }: ImportFailure, sentences: readonly string[]): CompilerRefusal {
   const ofDraft = [
     '',
     'Nothing was written. You can finish this draft by hand:',
     '',
     ...(draft ?? '').trimEnd().split('\n'),
   ];
-  return new Refusal([...sentences, ...(draft === undefined ? [] : ofDraft)].map(visible).join('\n'));
+  return new CompilerRefusal(
+    [...sentences, ...(draft === undefined ? [] : ofDraft)].map(replaceControlCharacters).join('\n'),
+  );
 }
 
 /** @throws Refusal if the file exists and may not be written over */
-export function refuseExisting({ out, force }: ImportTarget): void {
+export function refuseExistingTarget({ out, force }: ImportTarget): void {
   if (out !== '-' && force !== true && existsSync(out))
-    throw new Refusal(`${out} exists. Write over it with --force, or print with --out -.`);
+    throw new CompilerRefusal(`${out} exists. Write over it with --force, or print with --out -.`);
 }
 
 /** Writes the cluster file. Standard error gets each machine with its nodes, and what a person must check. */
-export function writeImported({ text, machines, notes }: Written, { out }: Pick<ImportTarget, 'out'>): void {
+export function writeImportedFile({ text, machines, notes }: ImportSuccess, { out }: Pick<ImportTarget, 'out'>): void {
   if (out === '-') process.stdout.write(text);
   else {
-    writeWhole(out, text.replaceAll('./compiler/cluster.schema.json', schemaFor(out)));
-    say(`${out} written: ${plural(machines.length, 'machine')}. Check it, then run \`npm run compile\`.`);
+    writeFileAtomically(out, text.replaceAll('./compiler/cluster.schema.json', schemaFor(out)));
+    printToStdout(`${out} written: ${plural(machines.length, 'machine')}. Check it, then run \`npm run compile\`.`);
   }
   const width = Math.max(...machines.map(({ address }) => address.length));
-  for (const { address, nodes } of machines) process.stderr.write(`  ${address.padEnd(width)}  ${visible(nodes)}\n`);
-  for (const sentence of notes) process.stderr.write(`warning: ${visible(sentence)}\n`);
+  for (const { address, nodes } of machines)
+    process.stderr.write(`  ${address.padEnd(width)}  ${replaceControlCharacters(nodes)}\n`);
+  for (const sentence of notes) process.stderr.write(`warning: ${replaceControlCharacters(sentence)}\n`);
 }
 
 const SCHEMAS = ['compiler/cluster.schema.json', '.github/actions/deploy/cluster.schema.json'];
@@ -109,7 +113,7 @@ function findAppEnv(given: string): string {
   return candidates.find(file => existsSync(file) && !statSync(file).isDirectory()) ?? given;
 }
 
-function readHostEnv(file: string): HostEnv {
+function readHostEnv(file: string): HostEnvFiles {
   const read = (path: string) => ({
     file: path,
     text: decodeText(readOrRefuse(path, 'Name the app.env of each machine.')),
@@ -118,19 +122,20 @@ function readHostEnv(file: string): HostEnv {
   // If a service has two files, use the first: the plain name sorts before the one with `.txt`.
   const services = new Map<string, string>();
   for (const name of readdirSync(dirname(file)).sort()) {
-    const service = serviceOf(name);
+    const service = serviceOfEnvFile(name);
     if (service !== undefined && !services.has(service)) services.set(service, name);
   }
   return { app, services: [...services.values()].map(name => read(join(dirname(file), name))) };
 }
 
 /** Returns a sentence that names the files in a machine's folder that the import did not read, or nothing. */
-function unusedBeside(app: string, services: HostEnv['services']): string[] {
+function unusedBeside(app: string, services: HostEnvFiles['services']): string[] {
   const read = new Set([app, ...services.map(({ file }) => file)].map(file => basename(file)));
   const others = readdirSync(dirname(app), { withFileTypes: true }).filter(one => one.isFile() && !read.has(one.name));
   if (others.length === 0) return [];
   const names = others.map(({ name }) => name).sort();
-  return [`${dirname(app)}: not read: ${someNames(names, 8)}.`];
+  return [`${dirname(app)}: not read: ${abbreviateList(names, 8)}.`];
 }
 
-export const importFiles = (files: string[], options: ImportOptions): number => finish(() => runImport(files, options));
+export const importFiles = (files: string[], options: ImportOptions): number =>
+  runCompilerCommand(() => runImport(files, options));

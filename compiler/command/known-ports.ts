@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve, sep } from 'node:path';
-import { readPrevious } from '../contract/read-previous.ts';
+import { readPreviousClusterJson } from '../contract/read-previous.ts';
 
 /** The part of cluster.json that `readPreviousClusterJson` has validated. */
 interface Ports {
@@ -15,9 +15,9 @@ interface Ports {
  * @param file path of that cluster.json
  * @param text null if there is none
  */
-export function withKnownPorts(file: string, text: string | null): string | null {
-  const last = readPrevious(text).json as Ports | undefined;
-  const main = last && (readPrevious(committed(file)).json as Ports | undefined);
+export function withMainBranchPorts(file: string, text: string | null): string | null {
+  const last = readPreviousClusterJson(text).json as Ports | undefined;
+  const main = last && (readPreviousClusterJson(committed(file)).json as Ports | undefined);
   if (last === undefined || main === undefined) return text;
   const hosts = last.hosts.map(host => {
     const known = main.hosts.find(({ address }) => address === host.address)?.be ?? [];
@@ -33,7 +33,7 @@ export function withKnownPorts(file: string, text: string | null): string | null
  * Whether the ports of the last compile can still change, because the file is outside any repository or in one without
  * a commit. Returns false if git is missing or refuses to answer.
  */
-export function isFirstDraft(file: string): boolean {
+export function isNeverCommitted(file: string): boolean {
   const folder = dirname(resolve(file));
   const parents = folder.split(sep).map((_, at, all) => all.slice(0, at + 1).join(sep));
   if (!parents.some(parent => existsSync(join(`${parent}${sep}`, '.git')))) return true;

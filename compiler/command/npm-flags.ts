@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import type { Command, Option } from 'commander';
-import { nearest } from '../diagnostics/nearest.ts';
+import { nearestMatch } from '../diagnostics/nearest.ts';
 
 /**
  * Without `--` before them, npm 10 and 11 keep flags for themselves: `npm run deploy --dry-run` starts the program
@@ -17,10 +17,10 @@ type Settings = Readonly<Record<string, unknown>>;
  * The options that may come from npm's configuration, because they make a command do less. All others must be typed: a
  * line in an .npmrc must not confirm a deploy.
  */
-const MAY_BE_SET = new Set(['dry-run', 'hosts', 'service']);
+const ALLOWED_IN_NPM_CONFIG = new Set(['dry-run', 'hosts', 'service']);
 
 /** Returns the arguments of this process and the flags that npm kept. Ends the process if their meaning is unclear. */
-export function commandLine(program: Command): string[] {
+export function argumentsWithNpmFlags(program: Command): string[] {
   const words = process.argv.slice(2);
   if (process.env['npm_lifecycle_event'] === undefined) return words;
   return withNpmFlags(program, words, process.env, () => askNpm(namesOf(program)));
@@ -36,7 +36,9 @@ export function withNpmFlags(program: Command, words: readonly string[], env: En
   if (command === undefined) return [...words];
   const refuse = (message: string): never => program.showHelpAfterError(false).error(message);
   const isOurs = (name: string): boolean => namesOf(program).includes(name);
-  const own = passesOn(command) ? words.slice(0, 1 + words.slice(1).findIndex(word => !word.startsWith('-'))) : words;
+  const own = passesArgumentsThrough(command)
+    ? words.slice(0, 1 + words.slice(1).findIndex(word => !word.startsWith('-')))
+    : words;
   const kept: string[] = [];
   const unclear: Option[] = [];
   let settings: Settings | undefined;
@@ -49,7 +51,7 @@ export function withNpmFlags(program: Command, words: readonly string[], env: En
     const isSet = [String(settings[name]), JSON.stringify(settings[name])].includes(value);
     if (option === undefined) {
       if (!isSet && (isOurs(name) || !(name in settings))) refuse(unknownFlag(command, name, env));
-    } else if (isSet && !MAY_BE_SET.has(name)) continue;
+    } else if (isSet && !ALLOWED_IN_NPM_CONFIG.has(name)) continue;
     else if (option.required && value !== 'true') kept.push(`--${name}=${value}`);
     else if (option.required || !['true', 'false', ''].includes(value)) unclear.push(option);
     else if (value !== 'false') kept.push(option.long ?? '');
@@ -59,11 +61,11 @@ export function withNpmFlags(program: Command, words: readonly string[], env: En
       );
   }
   if (unclear.length > 0) refuse(unclearFlags(command, words, kept, unclear, env));
-  return passesOn(command) ? [...words.slice(0, 1), ...kept, ...words.slice(1)] : [...words, ...kept];
+  return passesArgumentsThrough(command) ? [...words.slice(0, 1), ...kept, ...words.slice(1)] : [...words, ...kept];
 }
 
 /** Whether everything after the command's first argument goes to another program. Commander has no getter for this. */
-const passesOn = (command: Command): boolean =>
+const passesArgumentsThrough = (command: Command): boolean =>
   (command as { readonly _passThroughOptions?: boolean })._passThroughOptions === true;
 
 /** Is the program started by `npx`, or by `npm exec`? */
@@ -91,11 +93,11 @@ const isTyped = ({ long }: Option, words: readonly string[]): boolean =>
 function mayBeMistyped(command: Command, name: string, value: string, env: Env): boolean {
   if (value === '' || !(Number.parseInt(env['npm_config_npm_version'] ?? '', 10) < 12)) return false;
   const changes = command.options.some(({ long }) => long === '--yes');
-  return (changes && value === 'true') || nearest(name, namesOf(command)) !== undefined;
+  return (changes && value === 'true') || nearestMatch(name, namesOf(command)) !== undefined;
 }
 
 function unknownFlag(command: Command, name: string, env: Env): string {
-  const meant = nearest(name, namesOf(command));
+  const meant = nearestMatch(name, namesOf(command));
   const hint = meant === undefined ? '' : ` Did you mean --${meant}?`;
   return `error: ${command.name()} has no --${name}.${hint} Nothing was done. Its options: ${commandIn(command, env, ['--help'])}`;
 }
@@ -141,7 +143,7 @@ const quoted = (word: string): string => (/^[\w@%+=:,./-]+$/.test(word) ? word :
  * as a typed flag.
  */
 function askNpm(ours: readonly string[]): Settings {
-  const typed = flagsOf(process.env).filter(([name]) => nearest(name, ours) !== undefined);
+  const typed = flagsOf(process.env).filter(([name]) => nearestMatch(name, ours) !== undefined);
   const others = { ...process.env };
   for (const [name] of typed) delete others[PREFIX + name.replaceAll('-', '_')];
   const npm = [process.env['npm_execpath'] ?? 'npm', 'config', 'list', '--json'];

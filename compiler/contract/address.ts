@@ -9,7 +9,7 @@ const name = new RegExp(`^(?=.{1,253}$)(${label}\\.)*${label}$`);
 export const isHostName = (text: string): boolean => name.test(text);
 
 /** Whether a valid address is a host name rather than an IP address. */
-export const isName = (address: string): boolean => !/^[\d.]+$|:/.test(address);
+export const isNameAddress = (address: string): boolean => !/^[\d.]+$|:/.test(address);
 
 /** Whether a valid address is an IPv6 address. */
 export const isIpv6 = (address: string): boolean => address.includes(':');
@@ -35,10 +35,10 @@ export const shortIpv6 = (text: string): string | undefined =>
     : undefined;
 
 /** Puts an IPv6 address in brackets, for a URL or before a port. Other addresses stay as they are. */
-export const bracketed = (address: string): string => (isIpv6(address) ? `[${address}]` : address);
+export const bracketIpv6 = (address: string): string => (isIpv6(address) ? `[${address}]` : address);
 
 /** Returns `10.0.0.1:9030` or `[fd00::1]:9030`, as StarRocks, URLs and people write it. */
-export const hostPort = (address: string, port: number): string => `${bracketed(address)}:${port}`;
+export const hostPort = (address: string, port: number): string => `${bracketIpv6(address)}:${port}`;
 
 /** Splits `host:port`; an IPv6 host keeps its brackets. An IPv6 address without brackets never has a port. */
 export function splitPort(text: string): { readonly host: string; readonly port: string | undefined } {
@@ -47,13 +47,13 @@ export function splitPort(text: string): { readonly host: string; readonly port:
 }
 
 /** Returns a host name for a machine that has an address, but no name. */
-export const nameFor = (address: string): string => `starrocks-${address.replaceAll(/[.:]/g, '-')}`;
+export const syntheticHostName = (address: string): string => `starrocks-${address.replaceAll(/[.:]/g, '-')}`;
 
 /** Returns the machine's folder below generated/. Git on Windows checks out no path with a colon, and no name has a `+`. */
 export const hostFolder = (address: string): string => `hosts/${address.replaceAll(':', '+')}`;
 
 /** Splits a path below generated/ into the machine and the path in its folder; undefined for a file of no machine. */
-export function hostFile(path: string): { readonly address: string; readonly path: string } | undefined {
+export function splitHostFilePath(path: string): { readonly address: string; readonly path: string } | undefined {
   const [, folder, below] = /^hosts\/([^/]+)\/(.+)$/.exec(path) ?? [];
   return folder === undefined || below === undefined
     ? undefined
@@ -61,4 +61,4 @@ export function hostFile(path: string): { readonly address: string; readonly pat
 }
 
 /** Compares addresses and names in natural order: `db-9` comes before `db-10`. */
-export const { compare: inOrder } = new Intl.Collator('en', { numeric: true });
+export const { compare: compareAddresses } = new Intl.Collator('en', { numeric: true });

@@ -38,7 +38,7 @@ export type { BePorts, FePorts };
 
 type SshValues = HostValues['ssh'];
 
-export interface Bastion extends Omit<SshValues['bastion'], 'host'> {
+export interface BastionAccess extends Omit<SshValues['bastion'], 'host'> {
   readonly host: string;
 }
 
@@ -46,7 +46,7 @@ export interface Bastion extends Omit<SshValues['bastion'], 'host'> {
 export interface SshAccess extends Omit<SshValues, 'ssh_host' | 'bastion'> {
   /** The target of the SSH connection: `ssh_host`, or else the machine's address. */
   readonly host: string;
-  readonly bastion: Bastion | null;
+  readonly bastion: BastionAccess | null;
 }
 
 /** A file of a host's folder. `service` is null unless exactly one service mounts the file. */
@@ -58,7 +58,7 @@ export interface CompiledFile {
 }
 
 /** A bind mount; `host` is the absolute path on the machine. */
-export interface Folder {
+export interface MountedFolder {
   readonly use: 'meta' | 'storage' | 'log' | 'state' | 'state-copy' | 'conf' | 'scripts';
   readonly host: string;
   readonly container: string;
@@ -70,7 +70,7 @@ interface Service {
   readonly image: string;
   /** SHA-256 over the rendered service definition, its mounted files and its env without identity keys. */
   readonly digest: string;
-  readonly folders: readonly Folder[];
+  readonly folders: readonly MountedFolder[];
   /** Further ports that the conf file opens, such as `arrow_flight_port`; absent if there are none. */
   readonly conf_ports?: Readonly<Record<string, number>>;
   /**
@@ -140,12 +140,12 @@ export interface CompiledHost extends Pick<HostValues, 'maintenance' | 'deploy_d
 }
 
 /** A folder on object storage, and how to log in. The values of `secrets` name environment variables of the run. */
-export interface Bucket extends Omit<SharedDataValues, 'location'> {
+export interface BucketSettings extends Omit<SharedDataValues, 'location'> {
   readonly location: string;
 }
 
 /** Where backups go, how often they are made and test-restored, and how many are kept. */
-export interface Backups extends Bucket, Pick<BackupValues, 'every' | 'prove' | 'keep'> {
+export interface BackupSettings extends BucketSettings, Pick<BackupValues, 'every' | 'prove' | 'keep'> {
   /** The databases to back up; absent for all of them. */
   readonly databases?: readonly string[];
 }
@@ -167,9 +167,9 @@ export interface ClusterJson extends Pick<ClusterValues, 'default_replication_nu
   readonly master_host: string;
   readonly fe_ports: FePorts;
   /** The storage volume; absent if BEs hold the data. */
-  readonly shared_data?: Bucket;
+  readonly shared_data?: BucketSettings;
   /** Where backups go; absent if cluster.yaml declares none. */
-  readonly backup?: Backups;
+  readonly backup?: BackupSettings;
   /** The StarRocks user as which a run logs in; absent for root. */
   readonly user?: string;
   /** Name of the environment variable with the user's password; null if root has none. */

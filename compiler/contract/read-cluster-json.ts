@@ -1,6 +1,6 @@
 import type { ErrorObject, ValidateFunction } from 'ajv';
 import { compileSchema } from '../schema/compile-schema.ts';
-import { field } from './any-json.ts';
+import { jsonField } from './any-json.ts';
 import schema from './cluster-json.schema.json' with { type: 'json' };
 import type { ClusterJson } from './cluster-json.ts';
 
@@ -9,7 +9,7 @@ export type ClusterJsonReading =
   /** At least one sentence. */
   | { readonly cluster: null; readonly problems: readonly string[] };
 
-let validate: ValidateFunction<ClusterJson> | undefined;
+let validateClusterJson: ValidateFunction<ClusterJson> | undefined;
 
 /**
  * Reads a cluster.json of format 1. It never throws.
@@ -19,14 +19,15 @@ let validate: ValidateFunction<ClusterJson> | undefined;
 export function readClusterJson(text: string): ClusterJsonReading {
   const parsed = parseJson(text);
   if (parsed === undefined) return { cluster: null, problems: ['It is not JSON.'] };
-  const format = field(parsed, 'format');
+  const format = jsonField(parsed, 'format');
   if (typeof format === 'number' && format !== 1) {
     return { cluster: null, problems: [`It has format ${format}, and this program reads format 1.`] };
   }
   // A cluster.json of an earlier release can lack a timeout; `useDefaults` fills it in.
-  validate ??= compileSchema<ClusterJson>(schema, { useDefaults: true });
-  if (!validate(parsed)) return { cluster: null, problems: (validate.errors ?? []).map(problem) };
-  return duplicates(parsed) ?? { cluster: parsed };
+  validateClusterJson ??= compileSchema<ClusterJson>(schema, { useDefaults: true });
+  if (!validateClusterJson(parsed))
+    return { cluster: null, problems: (validateClusterJson.errors ?? []).map(describeSchemaError) };
+  return refuseDuplicateHosts(parsed) ?? { cluster: parsed };
 }
 
 /** Returns the parsed text, or undefined if it is not JSON. No JSON text has the value undefined. */
@@ -38,11 +39,11 @@ export function parseJson(text: string): unknown {
   }
 }
 
-const problem = ({ instancePath, message }: ErrorObject): string =>
+const describeSchemaError = ({ instancePath, message }: ErrorObject): string =>
   `\`${instancePath === '' ? '/' : instancePath}\` ${message ?? 'is wrong'}.`;
 
 /** Refuses two entries with the same address, because they would give one machine two plans. */
-function duplicates({ hosts }: ClusterJson): ClusterJsonReading | null {
+function refuseDuplicateHosts({ hosts }: ClusterJson): ClusterJsonReading | null {
   const seen = new Set<string>();
   const twice = hosts.filter(({ address }) => seen.size === seen.add(address).size).map(({ address }) => address);
   return twice.length === 0 ? null : { cluster: null, problems: twice.map(address => `${address} is in it twice.`) };

@@ -4,14 +4,14 @@ import contract from './cluster-json.schema.json' with { type: 'json' };
 import { parseJson } from './read-cluster-json.ts';
 
 /** The cluster.json of an earlier compile (undefined if there is none), or its problem. */
-export type Previous =
+export type PreviousClusterJson =
   | { readonly json: unknown; readonly problem: null }
   | { readonly json: undefined; readonly problem: { readonly line: number; readonly message: string } };
 
 const { address, port, fePorts, bePorts } = contract.definitions;
 
 /** Checks only the ports, because an earlier release may have written everything else in another form. */
-const schema = {
+const PREVIOUS_PORTS_SCHEMA = {
   type: 'object',
   required: ['format', 'fe_ports', 'hosts'],
   properties: {
@@ -42,19 +42,19 @@ const schema = {
   definitions: { port, fePorts, bePorts },
 };
 
-let validate: ValidateFunction | undefined;
+let validatePreviousPorts: ValidateFunction | undefined;
 
 /**
  * Reads the previous cluster.json. A broken file is a problem, because without it a running BE could get other ports.
  * @param text null if there is no such file
  */
-export function readPrevious(text: string | null): Previous {
+export function readPreviousClusterJson(text: string | null): PreviousClusterJson {
   if (text === null) return { json: undefined, problem: null };
   const json = parseJson(text);
-  if (json === undefined) return { json, problem: notJson(text) };
-  validate ??= compileSchema(schema);
-  if (validate(json)) return { json, problem: null };
-  const [first] = validate.errors ?? [];
+  if (json === undefined) return { json, problem: notJsonProblem(text) };
+  validatePreviousPorts ??= compileSchema(PREVIOUS_PORTS_SCHEMA);
+  if (validatePreviousPorts(json)) return { json, problem: null };
+  const [first] = validatePreviousPorts.errors ?? [];
   const where = first?.instancePath ? `\`${first.instancePath}\`` : 'it';
   return {
     json: undefined,
@@ -62,7 +62,7 @@ export function readPrevious(text: string | null): Previous {
   };
 }
 
-function notJson(text: string): { line: number; message: string } {
+function notJsonProblem(text: string): { line: number; message: string } {
   const conflict = text.split('\n').findIndex(line => line.startsWith('<<<<<<< '));
   return conflict < 0
     ? { line: 1, message: 'This is not JSON.' }

@@ -1,13 +1,30 @@
-import { codes } from './code.ts';
+import { DIAGNOSTIC_TITLES } from './code.ts';
 import type { Diagnostic } from './diagnostic.ts';
 
 /** Renders diagnostics as workflow commands. GitHub shows them as annotations at the lines of the file. */
 export function renderAsAnnotations(diagnostics: readonly Diagnostic[]): string {
-  return diagnostics.map(annotation).join('');
+  return diagnostics.map(annotationCommand).join('');
 }
 
-function annotation({ code, severity, file, line, column, endLine, endColumn, message, hint }: Diagnostic): string {
-  const properties = Object.entries({ file, line, endLine, col: column, endColumn, title: `${codes[code]} (${code})` });
+function annotationCommand({
+  code,
+  severity,
+  file,
+  line,
+  column,
+  endLine,
+  endColumn,
+  message,
+  hint,
+}: Diagnostic): string {
+  const properties = Object.entries({
+    file,
+    line,
+    endLine,
+    col: column,
+    endColumn,
+    title: `${DIAGNOSTIC_TITLES[code]} (${code})`,
+  });
   const written = properties.map(([name, value]) => `${name}=${escapeProperty(String(value))}`).join(',');
   return `::${severity} ${written}::${escapeData(`${message} ${hint}`)}\n`;
 }

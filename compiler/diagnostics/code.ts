@@ -1,5 +1,5 @@
 /** Every code of a diagnostic and its title. E: error, W: warning, N: notice. Never change the meaning of a code. */
-export const codes = {
+export const DIAGNOSTIC_TITLES = {
   E_FILE_SIZE: 'File too large',
   E_FILE_ENCODING: 'Not UTF-8',
   E_FILE_CHARACTER: 'Invisible or foreign character',
@@ -79,4 +79,4 @@ export const codes = {
   N_PORT_MOVED: 'Port moved',
 } as const;
 
-export type Code = keyof typeof codes;
+export type DiagnosticCode = keyof typeof DIAGNOSTIC_TITLES;

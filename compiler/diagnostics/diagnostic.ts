@@ -1,11 +1,11 @@
-import type { Code } from './code.ts';
+import type { DiagnosticCode } from './code.ts';
 
-export type Severity = 'error' | 'warning' | 'notice';
+export type DiagnosticSeverity = 'error' | 'warning' | 'notice';
 
 /** A finding about cluster.yaml, as data. Lines and columns count from 1; columns count UTF-16 units, as editors do. */
 export interface Diagnostic {
-  readonly code: Code;
-  readonly severity: Severity;
+  readonly code: DiagnosticCode;
+  readonly severity: DiagnosticSeverity;
   readonly file: string;
   readonly line: number;
   readonly column: number;

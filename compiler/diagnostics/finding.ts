@@ -1,41 +1,41 @@
 import type { Span } from '../source/span.ts';
-import { mergeAlike } from './alike.ts';
-import type { Code } from './code.ts';
-import type { Diagnostic, Severity } from './diagnostic.ts';
-import { visible } from './visible.ts';
-import { withoutLogins } from './without-logins.ts';
+import { mergeSimilarDiagnostics } from './alike.ts';
+import type { DiagnosticCode } from './code.ts';
+import type { Diagnostic, DiagnosticSeverity } from './diagnostic.ts';
+import { replaceControlCharacters } from './visible.ts';
+import { maskUrlPasswords } from './without-logins.ts';
 
 /** Why something is wrong, and what to do. */
-export interface Reason {
+export interface MessageAndHint {
   readonly message: string;
   readonly hint: string;
 }
 
 /** A diagnostic that has offsets instead of lines and columns. */
-export interface Finding extends Reason {
-  readonly code: Code;
+export interface SourceFinding extends MessageAndHint {
+  readonly code: DiagnosticCode;
   readonly at: Span;
   readonly related?: readonly { readonly at: Span; readonly message: string }[];
 }
 
 /** Returns the finding with `moved` applied to its own span and to the related ones. */
-export const findingAt = (one: Finding, moved: (at: Span) => Span): Finding => ({
+export const relocateFinding = (one: SourceFinding, moved: (at: Span) => Span): SourceFinding => ({
   ...one,
   at: moved(one.at),
   ...(one.related === undefined ? {} : { related: one.related.map(place => ({ ...place, at: moved(place.at) })) }),
 });
 
-const severities: Readonly<Record<string, Severity>> = { E: 'error', W: 'warning', N: 'notice' };
+const severities: Readonly<Record<string, DiagnosticSeverity>> = { E: 'error', W: 'warning', N: 'notice' };
 
-export const severityOf = (code: Code): Severity => severities[code.charAt(0)] ?? 'error';
+export const severityOf = (code: DiagnosticCode): DiagnosticSeverity => severities[code.charAt(0)] ?? 'error';
 
 /**
  * Turns findings into diagnostics with lines and columns, in the order of the file, and merges those that say the same.
  * @param text the text to which the findings' offsets refer
  */
-export function placeFindings(findings: readonly Finding[], file: string, text: string): Diagnostic[] {
+export function toDiagnostics(findings: readonly SourceFinding[], file: string, text: string): Diagnostic[] {
   const starts = lineStarts(text);
-  const place = (offset: number) => placeOf(starts, offset);
+  const place = (offset: number) => lineAndColumn(starts, offset);
   const placed = findings
     .map((finding): Diagnostic => {
       const start = place(finding.at.start);
@@ -49,20 +49,20 @@ export function placeFindings(findings: readonly Finding[], file: string, text: 
         ...start,
         endLine: end.line,
         endColumn: end.column,
-        message: sentence(finding.message),
-        hint: sentence(finding.hint),
+        message: sanitizeMessage(finding.message),
+        hint: sanitizeMessage(finding.hint),
       };
       if (finding.related === undefined) return diagnostic;
       return { ...diagnostic, related: finding.related.map(({ at, message }) => ({ ...place(at.start), message })) };
     })
     .sort(byPlace);
-  return mergeAlike(placed);
+  return mergeSimilarDiagnostics(placed);
 }
 
 /** Messages quote values of the file, which can hold control characters, a login or a megabyte of text. */
-function sentence(text: string): string {
-  const masked = withoutLogins(text);
-  return visible(masked.length > 500 ? `${masked.slice(0, 499)}…` : masked);
+function sanitizeMessage(text: string): string {
+  const masked = maskUrlPasswords(text);
+  return replaceControlCharacters(masked.length > 500 ? `${masked.slice(0, 499)}…` : masked);
 }
 
 function byPlace(a: Diagnostic, b: Diagnostic): number {
@@ -75,7 +75,7 @@ function lineStarts(text: string): number[] {
   return starts;
 }
 
-function placeOf(starts: readonly number[], offset: number): { line: number; column: number } {
+function lineAndColumn(starts: readonly number[], offset: number): { line: number; column: number } {
   let low = 0;
   let high = starts.length - 1;
   while (low < high) {

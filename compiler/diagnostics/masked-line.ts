@@ -4,20 +4,20 @@
  * that is not valid YAML gets none about them.
  */
 
-import { isNameOfVariable } from '../rules/conf-secrets.ts';
-import { secretOfAlertmanager } from '../rules/monitoring.ts';
+import { isSafeVariableName } from '../rules/conf-secrets.ts';
+import { findAlertmanagerSecret } from '../rules/monitoring.ts';
 import { isPasswordVariable } from '../rules/password.ts';
-import { hasSecret, holdsSecret } from '../rules/secret-conf.ts';
-import type { Code } from './code.ts';
+import { fileTextHasSecret, holdsSecret } from '../rules/secret-conf.ts';
+import type { DiagnosticCode } from './code.ts';
 import type { Diagnostic } from './diagnostic.ts';
-import { withoutLogins } from './without-logins.ts';
+import { maskUrlPasswords } from './without-logins.ts';
 
 /** Returns a line of the file, counted from 1, with stars from its first secret on. */
-export type MaskedLine = (number: number) => string;
+export type MaskedLineReader = (number: number) => string;
 
 /** @param diagnostics all diagnostics of the file */
-export function maskSecrets(lines: readonly string[], diagnostics: readonly Diagnostic[]): MaskedLine {
-  const reported = diagnostics.filter(({ code }) => SECRETS.has(code));
+export function maskSecrets(lines: readonly string[], diagnostics: readonly Diagnostic[]): MaskedLineReader {
+  const reported = diagnostics.filter(({ code }) => SECRET_CODES.has(code));
   const parents = parentsOf(lines);
   return number => {
     const line = lines[number - 1] ?? '';
@@ -25,20 +25,25 @@ export function maskSecrets(lines: readonly string[], diagnostics: readonly Diag
     const start = Math.min(
       line.length,
       ...reported.filter(one => one.line === number).map(one => reportedAt(line, one)),
-      behindSecretKey(line),
+      secretValueStart(line),
       firstMatch(line, /[^\s"',{}[\]]+/g, ([word]) => hasFormOfSecret(word)),
-      inSecrets(line),
-      above.some(at => OPENS_SECRETS.test(lines[at] ?? '')) ? firstNonVariable(line) : NOWHERE,
-      above.some(at => opensSecret(lines, at)) ? indentOf(line) : NOWHERE,
+      secretsMappingLeakStart(line),
+      above.some(at => OPENS_SECRETS.test(lines[at] ?? '')) ? firstNonVariable(line) : NO_SECRET,
+      above.some(at => opensSecret(lines, at)) ? indentOf(line) : NO_SECRET,
     );
     return line.slice(0, start).padEnd(line.length, '*');
   };
 }
 
-const NOWHERE = Number.POSITIVE_INFINITY;
+const NO_SECRET = Number.POSITIVE_INFINITY;
 
 /** These diagnostics point at a secret, or at its key. */
-const SECRETS: ReadonlySet<Code> = new Set(['E_PASSWORD', 'W_PASSWORD_NAME', 'E_CONF_SECRET', 'W_CONF_SECRET']);
+const SECRET_CODES: ReadonlySet<DiagnosticCode> = new Set([
+  'E_PASSWORD',
+  'W_PASSWORD_NAME',
+  'E_CONF_SECRET',
+  'W_CONF_SECRET',
+]);
 
 function reportedAt(line: string, { code, column, endColumn }: Diagnostic): number {
   const [colon] = code.endsWith('CONF_SECRET') ? (/^\s*[:=]\s*/.exec(line.slice(endColumn - 1)) ?? []) : [];
@@ -47,14 +52,14 @@ function reportedAt(line: string, { code, column, endColumn }: Diagnostic): numb
 
 function firstMatch(text: string, pattern: RegExp, passes: (match: RegExpExecArray) => boolean): number {
   for (const match of text.matchAll(pattern)) if (passes(match)) return match.index;
-  return NOWHERE;
+  return NO_SECRET;
 }
 
 /**
  * Returns the offset of the first secret value: one under a key such as `password`, or a quoted file that contains a
  * secret. `true`, `false` and the name of a password variable are not secrets.
  */
-function behindSecretKey(line: string): number {
+function secretValueStart(line: string): number {
   for (const { 0: key, 1: name = '', index } of line.matchAll(/(?<![\w.-])([\w.-]+)["']?\s*[:=]\s*(?=\S)/g)) {
     const value = line.slice(index + key.length);
     const word = /^\w+(?=\s*([,}#]|$))/.exec(value)?.[0] ?? '';
@@ -62,23 +67,24 @@ function behindSecretKey(line: string): number {
     const quoted = /^(?:"[^"]*|'[^']*)/.exec(value)?.[0] ?? '';
     if (holdsSecret(name, /^\S*/.exec(value)?.[0] ?? '') || isFileWithSecret(quoted)) return index + key.length;
   }
-  return NOWHERE;
+  return NO_SECRET;
 }
 
-const isFileWithSecret = (text: string): boolean => hasSecret(text) || secretOfAlertmanager(text) !== undefined;
+const isFileWithSecret = (text: string): boolean =>
+  fileTextHasSecret(text) || findAlertmanagerSecret(text) !== undefined;
 
-/** A word with `=` is left to `behindSecretKey`, which keeps its name readable. */
+/** A word with `=` is left to `secretValueStart`, which keeps its name readable. */
 const hasFormOfSecret = (word: string): boolean =>
-  (!word.includes('=') && holdsSecret('', word)) || withoutLogins(word) !== word;
+  (!word.includes('=') && holdsSecret('', word)) || maskUrlPasswords(word) !== word;
 
 /** The value of `secrets`, `fe_secrets` or `be_secrets`: up to the brace that ends it, or else the rest of the line. */
-const OF_SECRETS = /(?<=secrets["']?\s{0,9}:)\s*(?:\{(?:\$\{+[^}]*\}+|[^}])*|.*)/g;
+const SECRETS_VALUE = /(?<=secrets["']?\s{0,9}:)\s*(?:\{(?:\$\{+[^}]*\}+|[^}])*|.*)/g;
 
 const OPENS_SECRETS = /secrets["']?\s*:[\s{[]*(#.*)?$/;
 
-function inSecrets(line: string): number {
-  const starts = [...line.matchAll(OF_SECRETS)].map(({ 0: value, index }) => index + firstNonVariable(value));
-  return starts.find(start => start !== NOWHERE) ?? NOWHERE;
+function secretsMappingLeakStart(line: string): number {
+  const starts = [...line.matchAll(SECRETS_VALUE)].map(({ 0: value, index }) => index + firstNonVariable(value));
+  return starts.find(start => start !== NO_SECRET) ?? NO_SECRET;
 }
 
 /** Skips comments, keys and GitHub expressions, and captures any other word. */
@@ -86,7 +92,7 @@ const VALUE = /(?<=^|\s)#.*|[\w.-]+["']?\s*:(?!\S)|\$\{\{[^}]*\}\}|\$?([^\s"',{}
 
 /** Where only names of variables belong, any other value may be the secret itself. */
 const firstNonVariable = (text: string): number =>
-  firstMatch(text, VALUE, ([, word = '-']) => word !== '-' && !isNameOfVariable(word));
+  firstMatch(text, VALUE, ([, word = '-']) => word !== '-' && !isSafeVariableName(word));
 
 const indentOf = (line: string): number => line.length - line.trimStart().length;
 

@@ -3,7 +3,7 @@
  * @param word up to 64 characters; a longer word is similar to nothing
  * @param most the largest edit distance to accept; it is capped at a third of the word's length, or 1
  */
-export function nearest(word: string, candidates: readonly string[], most = word.length): string | undefined {
+export function nearestMatch(word: string, candidates: readonly string[], most = word.length): string | undefined {
   if (word.length > 64) return undefined;
   const limit = Math.min(most, Math.max(1, Math.floor(word.length / 3)));
   let best: { candidate: string; distance: number } | undefined;

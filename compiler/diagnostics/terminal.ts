@@ -1,16 +1,16 @@
 import { plural } from './counted.ts';
-import type { Diagnostic, RelatedPlace, Severity } from './diagnostic.ts';
-import { type MaskedLine, maskSecrets } from './masked-line.ts';
-import { visible } from './visible.ts';
+import type { Diagnostic, DiagnosticSeverity, RelatedPlace } from './diagnostic.ts';
+import { type MaskedLineReader, maskSecrets } from './masked-line.ts';
+import { replaceControlCharacters } from './visible.ts';
 
-type Colour = Severity | 'frame' | 'strong';
+type Colour = DiagnosticSeverity | 'frame' | 'strong';
 type Paint = (colour: Colour, text: string) => string;
 
 /** ANSI colour codes. */
 const colours: Readonly<Record<Colour, number>> = { error: 91, warning: 93, notice: 96, frame: 94, strong: 1 };
 
 /** An excerpt shows at most this many characters, because a line of a broken file can be a megabyte long. */
-const widest = 160;
+const MAX_EXCERPT_WIDTH = 160;
 
 /**
  * Renders diagnostics as a compiler does: the message, the line of the file, a caret below it, and the hint.
@@ -24,11 +24,11 @@ export function renderForTerminal(
   const paint: Paint = (name, plain) => (colour === 'always' ? `\x1b[${colours[name]}m${plain}\x1b[0m` : plain);
   const lines = text.replace(/^\ufeff/, '').split(/\r?\n/);
   const lineAt = maskSecrets(lines, diagnostics);
-  const blocks = diagnostics.map(diagnostic => block(diagnostic, lineAt, paint));
+  const blocks = diagnostics.map(diagnostic => diagnosticBlock(diagnostic, lineAt, paint));
   return [...blocks, ...summary(diagnostics)].join('\n\n').concat(diagnostics.length > 0 ? '\n' : '');
 }
 
-function block(diagnostic: Diagnostic, lineAt: MaskedLine, paint: Paint): string {
+function diagnosticBlock(diagnostic: Diagnostic, lineAt: MaskedLineReader, paint: Paint): string {
   const { code, severity, file, line, column, message, hint, related = [] } = diagnostic;
   const gutter = ' '.repeat(String(Math.max(line, ...related.map(other => other.line))).length);
   const bar = paint('frame', `${gutter} |`);
@@ -49,15 +49,17 @@ interface Frame {
   readonly paint: Paint;
 }
 
-function excerpt(place: Diagnostic | RelatedPlace, lineAt: MaskedLine, { bar, gutter, paint }: Frame): string[] {
+function excerpt(place: Diagnostic | RelatedPlace, lineAt: MaskedLineReader, { bar, gutter, paint }: Frame): string[] {
   const isMain = 'severity' in place;
   const line = lineAt(place.line);
-  const from = place.column > widest / 2 ? place.column - 1 - widest / 4 : 0;
-  const shown = visible(line.slice(from, from + widest));
+  const from = place.column > MAX_EXCERPT_WIDTH / 2 ? place.column - 1 - MAX_EXCERPT_WIDTH / 4 : 0;
+  const shown = replaceControlCharacters(line.slice(from, from + MAX_EXCERPT_WIDTH));
   const end = isMain ? place.endColumn : place.column + 1;
-  const width = Math.max(Math.min(end, from + widest + 1) - place.column, 1);
+  const width = Math.max(Math.min(end, from + MAX_EXCERPT_WIDTH + 1) - place.column, 1);
   const before = [...line.slice(from, place.column - 1)].length;
-  const marks = isMain ? paint(place.severity, '^'.repeat(width)) : paint('frame', `- ${visible(place.message)}`);
+  const marks = isMain
+    ? paint(place.severity, '^'.repeat(width))
+    : paint('frame', `- ${replaceControlCharacters(place.message)}`);
   return [
     `${paint('frame', `${String(place.line).padStart(gutter.length)} |`)} ${shown}`,
     `${bar} ${' '.repeat(before)}${marks}`,

@@ -1,10 +1,19 @@
 import { stringify } from 'yaml';
 import type { ServiceName, ToolKind } from '../contract/cluster-json.ts';
 import type { Be, ContainerFile, Fe, Host } from '../model/cluster.ts';
-import { toolName } from '../monitoring/tool-kinds.ts';
+import { toolServiceName } from '../monitoring/tool-kinds.ts';
 import { mebibyte, parseSize } from '../rules/size.ts';
-import { NOTICE } from './notice.ts';
-import { beFolder, beLogSource, beName, bePrefix, feSources, ROOT, SPILL, storageMount } from './service-folders.ts';
+import { GENERATED_NOTICE } from './notice.ts';
+import {
+  BE_SPILL_MOUNT,
+  beEnvPrefix,
+  beFolderName,
+  beLogSource,
+  beServiceName,
+  feMountSources,
+  STARROCKS_ROOT,
+  storageMount,
+} from './service-folders.ts';
 import { BE_STOP_SECONDS } from './stop-time.ts';
 
 /** A service in the form of Compose, which takes `${NAME}` from .env. */
@@ -15,10 +24,10 @@ type Services = readonly (readonly [ServiceName, ComposeService])[];
 /** Returns the services of a host. Hosts of the same shape have the same ones, because .env holds all differences. */
 export const composeServices = (host: Host): Services => [
   ...(host.fe === null ? [] : [['starrocks-fe', feService(host, host.fe)] as const]),
-  ...host.be.map(be => [beName(be.index), beService(host, be)] as const),
+  ...host.be.map(be => [beServiceName(be.index), beService(host, be)] as const),
 ];
 
-const HEADER = `# ${NOTICE}
+const HEADER = `# ${GENERATED_NOTICE}
 # Values that differ between machines are in .env, so machines of the same shape have the same file.
 `;
 
@@ -32,13 +41,13 @@ function command(
   { extra_hosts, run_as }: Host,
   { secrets }: Fe | Be,
 ): readonly string[] {
-  const bin = `${ROOT}/run/bin`;
+  const bin = `${STARROCKS_ROOT}/run/bin`;
   const names = Object.entries(extra_hosts).map(([name, address]) => `${address} ${name}`);
   return [
     ...(names.length === 0 ? [] : ['bash', `${bin}/with-names.sh`, ...names, '--']),
     ...(Object.keys(secrets).length === 0
       ? []
-      : ['bash', `${bin}/with-secrets.sh`, `${ROOT}/run/state/${service}/secrets`]),
+      : ['bash', `${bin}/with-secrets.sh`, `${STARROCKS_ROOT}/run/state/${service}/secrets`]),
     // be-entrypoint.sh keeps the state of a compute node in the folder be-cn.
     ...(run_as === null ? [] : ['bash', `${bin}/as-user.sh`, run_as, service === 'cn' ? 'be-cn' : service]),
     ...['bash', `${bin}/${entrypoint}`],
@@ -46,13 +55,13 @@ function command(
 }
 
 /** Docker would make an empty folder of a file that is missing on the machine, so Compose must refuse it. */
-export const volumesOf = (files: readonly ContainerFile[]): readonly unknown[] =>
+export const composeVolumes = (files: readonly ContainerFile[]): readonly unknown[] =>
   files.map(({ source, target, text }) =>
     text === null ? { type: 'bind', source, target, bind: { create_host_path: false } } : `${source}:${target}:ro`,
   );
 
 function settings(host: Host, kind: 'fe' | 'be'): ComposeService {
-  const environment = Object.entries(host[`${kind}_env`]).map(([name, value]) => literal(name, value));
+  const environment = Object.entries(host[`${kind}_env`]).map(([name, value]) => escapedVariable(name, value));
   const cpus = host.resources[`${kind}_cpus`];
   return {
     // An image may have another user, and as-user.sh needs root.
@@ -64,7 +73,7 @@ function settings(host: Host, kind: 'fe' | 'be'): ComposeService {
 }
 
 /** Compose takes `$` as the beginning of a variable, and `$$` as the character. */
-const literal = (name: string, value: string): string => `${name}=${value.replaceAll('$', '$$$$')}`;
+const escapedVariable = (name: string, value: string): string => `${name}=${value.replaceAll('$', '$$$$')}`;
 
 /** @param prefix of the service's variables in .env */
 function common(name: string, prefix: string): ComposeService {
@@ -79,8 +88,8 @@ function common(name: string, prefix: string): ComposeService {
  * Returns the common settings of a tool's container. It runs as root, because Docker creates its data folder for root,
  * but keeps only the capability to read and write files, and those in `capabilities`.
  */
-export const confined = (kind: ToolKind, ...capabilities: string[]): ComposeService => ({
-  ...common(toolName(kind), kind.toUpperCase()),
+export const confinedToolService = (kind: ToolKind, ...capabilities: string[]): ComposeService => ({
+  ...common(toolServiceName(kind), kind.toUpperCase()),
   user: 'root',
   cap_drop: ['ALL'],
   cap_add: ['DAC_OVERRIDE', ...capabilities],
@@ -91,7 +100,7 @@ export const confined = (kind: ToolKind, ...capabilities: string[]): ComposeServ
  * Records the NUMA nodes for readers and for the digest. Compose has no key for them and ignores `x-` keys; the deploy
  * applies them.
  */
-const bound = (memory_nodes: string | null): ComposeService =>
+const memoryNodesExtension = (memory_nodes: string | null): ComposeService =>
   memory_nodes === null ? {} : { 'x-memory-nodes': memory_nodes };
 
 function limits(name: string, prefix: string, grace: string, { ulimits, resources }: Host): ComposeService {
@@ -108,13 +117,13 @@ function limits(name: string, prefix: string, grace: string, { ulimits, resource
         Object.entries(others).flatMap(([limit, most]) => (most === null ? [] : [[limit, { soft: most, hard: most }]])),
       ),
     },
-    ...logAndLabels(name, prefix, resources.log_size),
+    ...loggingAndLabels(name, prefix, resources.log_size),
   };
 }
 
 const LOG_FILES = 5;
 
-export const logAndLabels = (name: string, prefix: string, logSize = '500M'): ComposeService => ({
+export const loggingAndLabels = (name: string, prefix: string, logSize = '500M'): ComposeService => ({
   logging: {
     driver: 'json-file',
     options: {
@@ -130,25 +139,25 @@ export const logAndLabels = (name: string, prefix: string, logSize = '500M'): Co
 });
 
 function feService(host: Host, fe: Fe): ComposeService {
-  const sources = feSources(host);
+  const sources = feMountSources(host);
   return {
     ...common('starrocks-fe', 'FE'),
     command: command('fe-entrypoint.sh', 'fe', host, fe),
     ...settings(host, 'fe'),
-    ...bound(host.resources.memory_nodes),
+    ...memoryNodesExtension(host.resources.memory_nodes),
     ...limits('starrocks-fe', 'FE', '60s', host),
     volumes: [
-      `${sources.meta}:${ROOT}/fe/meta`,
+      `${sources.meta}:${STARROCKS_ROOT}/fe/meta`,
       // `INSTALL PLUGIN` unpacks into this folder, and every FE reads it when it starts.
-      `./data/fe/plugins:${ROOT}/fe/plugins`,
-      `${sources.log}:${ROOT}/fe/log`,
+      `./data/fe/plugins:${STARROCKS_ROOT}/fe/plugins`,
+      `${sources.log}:${STARROCKS_ROOT}/fe/log`,
       // Do not mount this over fe/conf itself: without StarRocks' other files there, the FE fails or works only in part.
-      `./conf/fe:${ROOT}/run/conf/fe`,
-      `./run/bin:${ROOT}/run/bin:ro`,
-      `./starrocks-fe.env:${ROOT}/run/starrocks-fe.env:ro`,
-      `./state:${ROOT}/run/state`,
-      `${sources.state}:${ROOT}/run/state-copy`,
-      ...volumesOf(fe.files),
+      `./conf/fe:${STARROCKS_ROOT}/run/conf/fe`,
+      `./run/bin:${STARROCKS_ROOT}/run/bin:ro`,
+      `./starrocks-fe.env:${STARROCKS_ROOT}/run/starrocks-fe.env:ro`,
+      `./state:${STARROCKS_ROOT}/run/state`,
+      `${sources.state}:${STARROCKS_ROOT}/run/state-copy`,
+      ...composeVolumes(fe.files),
     ],
     healthcheck: {
       // Docker puts the proxy from its client's settings into every container, and curl would ask it for localhost.
@@ -163,29 +172,29 @@ function feService(host: Host, fe: Fe): ComposeService {
 
 function beService(host: Host, be: Be): ComposeService {
   const { index, cpuset, memory_nodes } = be;
-  const name = beName(index);
-  const prefix = bePrefix(index);
+  const name = beServiceName(index);
+  const prefix = beEnvPrefix(index);
   const storage = be.storage.map((_, position) => `\${${prefix}_STORAGE_${position}}:${storageMount(position)}`);
   return {
     ...common(name, prefix),
-    command: command('be-entrypoint.sh', beFolder(index), host, be),
+    command: command('be-entrypoint.sh', beFolderName(index), host, be),
     ...settings(host, 'be'),
     ...(cpuset !== null && { cpuset }),
-    ...bound(memory_nodes),
+    ...memoryNodesExtension(memory_nodes),
     ...limits(name, prefix, `${BE_STOP_SECONDS}s`, host),
     volumes: [
       ...storage,
-      `${beLogSource(be)}:${ROOT}/be/log`,
-      ...(be.folders.spill === null ? [] : [`${be.folders.spill}:${SPILL}`]),
-      `./conf/${beFolder(index)}:${ROOT}/run/conf/be`,
-      `./run/bin:${ROOT}/run/bin`,
-      `./${name}.env:${ROOT}/run/starrocks-be.env:ro`,
-      `./state:${ROOT}/run/state`,
-      `\${${prefix}_STATE}:${ROOT}/run/state-copy`,
-      ...volumesOf(be.files),
+      `${beLogSource(be)}:${STARROCKS_ROOT}/be/log`,
+      ...(be.folders.spill === null ? [] : [`${be.folders.spill}:${BE_SPILL_MOUNT}`]),
+      `./conf/${beFolderName(index)}:${STARROCKS_ROOT}/run/conf/be`,
+      `./run/bin:${STARROCKS_ROOT}/run/bin`,
+      `./${name}.env:${STARROCKS_ROOT}/run/starrocks-be.env:ro`,
+      `./state:${STARROCKS_ROOT}/run/state`,
+      `\${${prefix}_STATE}:${STARROCKS_ROOT}/run/state-copy`,
+      ...composeVolumes(be.files),
     ],
     healthcheck: {
-      test: ['CMD', 'bash', `${ROOT}/run/bin/be-health-check.sh`],
+      test: ['CMD', 'bash', `${STARROCKS_ROOT}/run/bin/be-health-check.sh`],
       interval: '30s',
       timeout: '10s',
       retries: 3,

@@ -1,21 +1,21 @@
-import { javaOf } from '../releases/java.ts';
+import { javaVersionOf } from '../releases/java.ts';
 import { isAtLeast } from '../releases/order.ts';
-import { RECOMMENDED, SINCE } from '../releases/release-table.ts';
-import { NOTICE } from './notice.ts';
+import { FIRST_RELEASE_WITH, RECOMMENDED_RELEASE } from '../releases/release-table.ts';
+import { GENERATED_NOTICE } from './notice.ts';
 import { BE_STOP_ROUNDS } from './stop-time.ts';
 
-const HEADER = `# ${NOTICE}
+const HEADER = `# ${GENERATED_NOTICE}
 # \${NAME} is filled by StarRocks from the env file of this host.
 `;
 
 /** The comment above the user's own lines in a conf file. */
-export const FROM_CLUSTER_YAML = '# From cluster.yaml:';
+export const USER_LINES_HEADING = '# From cluster.yaml:';
 
 /** Without it, `CREATE FUNCTION` fails for Java on JDK 18 to 23. */
-export const SECURITY_MANAGER = ' -Djava.security.manager=allow';
+export const SECURITY_MANAGER_OPTION = ' -Djava.security.manager=allow';
 
 /** The images set no locale, and Java 17 then writes `?` for every character beyond ASCII, also into backups. */
-export const UTF_8 = ' -Dfile.encoding=UTF-8';
+export const UTF_8_OPTION = ' -Dfile.encoding=UTF-8';
 
 /** Settings that let BEs restart without clients noticing. cluster.yaml may override them. */
 export const RESTART_TUNING = {
@@ -31,7 +31,7 @@ const tuned = (key: keyof typeof RESTART_TUNING): string => `${key} = ${RESTART_
  * @param release the StarRocks release, which determines the Java version in the image
  */
 const fe = (java: string, release: string): string => `LOG_DIR = \${STARROCKS_HOME}/log
-JAVA_OPTS = "-Dlog4j2.formatMsgNoLookups=true${UTF_8} -Xmx\${FE_HEAP_MIB}m -XX:+UseG1GC -Xlog:gc*:\${LOG_DIR}/fe.gc.log:time:filecount=5,filesize=50M -XX:ErrorFile=\${LOG_DIR}/hs_err_pid%p.log${javaOf(release) >= 18 ? SECURITY_MANAGER : ''} -Djava.security.policy=\${STARROCKS_HOME}/conf/udf_security.policy${java}"
+JAVA_OPTS = "-Dlog4j2.formatMsgNoLookups=true${UTF_8_OPTION} -Xmx\${FE_HEAP_MIB}m -XX:+UseG1GC -Xlog:gc*:\${LOG_DIR}/fe.gc.log:time:filecount=5,filesize=50M -XX:ErrorFile=\${LOG_DIR}/hs_err_pid%p.log${javaVersionOf(release) >= 18 ? SECURITY_MANAGER_OPTION : ''} -Djava.security.policy=\${STARROCKS_HOME}/conf/udf_security.policy${java}"
 
 run_mode = shared_nothing
 priority_networks = \${HOST_IP}/32
@@ -66,7 +66,7 @@ big_query_log_delete_age = 7d
 `;
 
 /** StarRocks' own be.conf has these too. Without them, Java UDFs and data lake catalogs fail from Java 17 on. */
-const OPENED = ['java.util', 'java.nio', 'sun.nio.ch']
+const ADD_OPENS_OPTIONS = ['java.util', 'java.nio', 'sun.nio.ch']
   .map(name => `--add-opens=java.base/${name}=ALL-UNNAMED`)
   .join(' ');
 
@@ -85,7 +85,7 @@ const be = (
   java: string,
   release: string,
   spill: keyof typeof SPILL,
-): string => `${javaVariable(release)} = "${OPENED}${java}"
+): string => `${javaVariable(release)} = "${ADD_OPENS_OPTIONS}${java}"
 
 priority_networks = \${HOST_IP}/32
 be_port = \${BE_PORT}
@@ -97,7 +97,7 @@ storage_root_path = \${BE_STORAGE_ROOT_PATH}
 mem_limit = \${BE_MEM_LIMIT}
 # ${SPILL[spill]}
 spill_local_storage_dir = \${STARROCKS_HOME}/${spill}
-${isAtLeast(release, SINCE.beAwaitsHeartbeat) ? GRACEFUL_EXIT : ''}
+${isAtLeast(release, FIRST_RELEASE_WITH.beAwaitsHeartbeat) ? GRACEFUL_EXIT : ''}
 sys_log_level = INFO
 sys_log_roll_mode = SIZE-MB-512
 sys_log_roll_num = 10
@@ -105,14 +105,14 @@ sys_log_roll_num = 10
 
 /** On Java 11, which the images of 3.3 and 3.4 have, their start_backend.sh ignores JAVA_OPTS. */
 const javaVariable = (release: string): string =>
-  javaOf(release) === 11 ? 'JAVA_OPTS_FOR_JDK_9_AND_LATER' : 'JAVA_OPTS';
+  javaVersionOf(release) === 11 ? 'JAVA_OPTS_FOR_JDK_9_AND_LATER' : 'JAVA_OPTS';
 
 /** Splits a line of JVM options. */
-export const optionsIn = (line: string | null | undefined): string[] =>
+export const splitJavaOptions = (line: string | null | undefined): string[] =>
   (line ?? '').split(' ').filter(option => option !== '');
 
 /** Puts one blank before each option. */
-const behind = (line: string | null): string => ['', ...optionsIn(line)].join(' ');
+const withLeadingBlanks = (line: string | null): string => ['', ...splitJavaOptions(line)].join(' ');
 
 /**
  * Adds the user's own lines from fe_conf or be_conf at the end, sorted, and removes ours with the same key. The rules
@@ -126,18 +126,18 @@ function withOverrides(base: string, overrides: Readonly<Record<string, string>>
   const lines = Object.entries(overrides)
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([key, value]) => `${key} = ${value}\n`);
-  return lines.length === 0 ? `${HEADER}\n${own}` : `${HEADER}\n${own}\n${FROM_CLUSTER_YAML}\n${lines.join('')}`;
+  return lines.length === 0 ? `${HEADER}\n${own}` : `${HEADER}\n${own}\n${USER_LINES_HEADING}\n${lines.join('')}`;
 }
 
-export const feConf = (
+export const renderFeConf = (
   overrides: Readonly<Record<string, string>>,
   javaOptions: string | null = null,
-  release = RECOMMENDED,
-): string => withOverrides(fe(behind(javaOptions), release), overrides);
+  release = RECOMMENDED_RELEASE,
+): string => withOverrides(fe(withLeadingBlanks(javaOptions), release), overrides);
 
-export const beConf = (
+export const renderBeConf = (
   overrides: Readonly<Record<string, string>>,
   javaOptions: string | null = null,
-  release = RECOMMENDED,
+  release = RECOMMENDED_RELEASE,
   spill: keyof typeof SPILL = 'storage/spill',
-): string => withOverrides(be(behind(javaOptions), release, spill), overrides);
+): string => withOverrides(be(withLeadingBlanks(javaOptions), release, spill), overrides);

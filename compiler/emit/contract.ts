@@ -1,7 +1,7 @@
 import { BE_AWAITED_SECONDS, type ClusterJson, type CompiledHost } from '../contract/cluster-json.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
 
-export function clusterJson(cluster: Cluster, hosts: readonly CompiledHost[]): ClusterJson {
+export function buildClusterJson(cluster: Cluster, hosts: readonly CompiledHost[]): ClusterJson {
   return {
     format: 1,
     cluster: cluster.name,
@@ -19,13 +19,13 @@ export function clusterJson(cluster: Cluster, hosts: readonly CompiledHost[]): C
     ...(cluster.images.over_ssh && { images_over_ssh: true as const }),
     ...(cluster.registry_login !== null && { registry_login: cluster.registry_login }),
     timeouts: cluster.timeouts,
-    ...awaitedBe(cluster.hosts),
+    ...beAwaitedSeconds(cluster.hosts),
     hosts,
   };
 }
 
 /** Any FE may lead, so the lowest value counts. */
-function awaitedBe(hosts: readonly Host[]): Pick<ClusterJson, 'be_awaited_seconds'> {
+function beAwaitedSeconds(hosts: readonly Host[]): Pick<ClusterJson, 'be_awaited_seconds'> {
   const written = hosts.flatMap(({ fe }) => (fe === null ? [] : [fe.conf['tablet_sched_be_down_tolerate_time_s']]));
   if (written.every(value => value === undefined)) return {};
   return { be_awaited_seconds: Math.min(...written.map(value => Number(value ?? BE_AWAITED_SECONDS))) };

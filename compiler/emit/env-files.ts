@@ -1,9 +1,9 @@
 import type { ServiceName } from '../contract/cluster-json.ts';
 import type { Be, Cluster, Fe, Host } from '../model/cluster.ts';
-import { toolName, toolsOf } from '../monitoring/tool-kinds.ts';
+import { toolServiceName, toolsOnHost } from '../monitoring/tool-kinds.ts';
 import { type BePortName, bePortNames } from '../ports/names.ts';
-import { type Env, envText } from './env-text.ts';
-import { beName, bePrefix, stateCopySource, storageMount, storageSource } from './service-folders.ts';
+import { type EnvValues, renderEnvFile } from './env-text.ts';
+import { beEnvPrefix, beServiceName, stateCopySource, storageMount, storageSource } from './service-folders.ts';
 
 /**
  * A node needs these keys only until it is initialised. The digests leave them out, so that a new master_host restarts
@@ -12,11 +12,11 @@ import { beName, bePrefix, stateCopySource, storageMount, storageSource } from '
 const feIdentity = ['FE_INDEX', 'MASTER_HOST', 'MASTER_FE_HOST', 'MASTER_FE_EDIT_LOG_PORT', 'MASTER_FE_QUERY_PORT'];
 const beIdentity = ['FE_HOST', 'FE_QUERY_PORT'];
 
-export const identityKeys = (path: string): ReadonlySet<string> =>
+export const identityEnvKeys = (path: string): ReadonlySet<string> =>
   new Set(path === 'starrocks-fe.env' ? feIdentity : beIdentity);
 
-export const appEnv = (cluster: Cluster, host: Host): string =>
-  envText({
+export const renderAppEnv = (cluster: Cluster, host: Host): string =>
+  renderEnvFile({
     KAFKA_HOST: cluster.kafka_host,
     DEFAULT_REPLICATION_NUM: cluster.default_replication_num,
     MASTER_HOST: cluster.master_host,
@@ -26,8 +26,8 @@ export const appEnv = (cluster: Cluster, host: Host): string =>
 /** Returns the role of an FE: 0 if it founds the cluster, because the addresses are equal, or 1 if it joins. */
 const feIndex = (masterHost: string, localHost: string): 0 | 1 => (masterHost === localHost ? 0 : 1);
 
-export const feEnv = (cluster: Cluster, host: Host, fe: Fe): string =>
-  envText({
+export const renderFeEnv = (cluster: Cluster, host: Host, fe: Fe): string =>
+  renderEnvFile({
     HOST_IP: host.address,
     FE_INDEX: feIndex(cluster.master_host, host.address),
     HTTP_PORT: cluster.fe_ports.http_port,
@@ -57,7 +57,7 @@ function storageRootPath(be: Be): string {
 }
 
 /** The variables that hold the ports of a BE. */
-export const BE_PORT_KEYS: Readonly<Record<BePortName, string>> = {
+export const BE_PORT_VARIABLES: Readonly<Record<BePortName, string>> = {
   be_port: 'BE_PORT',
   be_http_port: 'BE_HTTP_PORT',
   heartbeat_service_port: 'HEARTBEAT_PORT',
@@ -65,11 +65,11 @@ export const BE_PORT_KEYS: Readonly<Record<BePortName, string>> = {
   starlet_port: 'STARLET_PORT',
 };
 
-export const beEnv = (cluster: Cluster, host: Host, be: Be): string =>
-  envText({
+export const renderBeEnv = (cluster: Cluster, host: Host, be: Be): string =>
+  renderEnvFile({
     HOST_IP: host.address,
     BE_INDEX: be.index,
-    ...Object.fromEntries(bePortNames.map(name => [BE_PORT_KEYS[name], be.ports[name]])),
+    ...Object.fromEntries(bePortNames.map(name => [BE_PORT_VARIABLES[name], be.ports[name]])),
     FE_HOST: cluster.master_host,
     FE_QUERY_PORT: cluster.fe_ports.query_port,
     CLUSTER: cluster.name,
@@ -78,10 +78,10 @@ export const beEnv = (cluster: Cluster, host: Host, be: Be): string =>
     BE_STORAGE_PATHS: be.storage.map((_, position) => storageMount(position)).join(':'),
   });
 
-export type Digests = Readonly<Partial<Record<ServiceName, string>>>;
+export type DigestsByService = Readonly<Partial<Record<ServiceName, string>>>;
 
 /** Returns the variables for Compose: everything that differs between hosts of the same shape. */
-export function composeEnv(cluster: Cluster, host: Host, digests: Digests): Env {
+export function composeEnv(cluster: Cluster, host: Host, digests: DigestsByService): EnvValues {
   const env: Record<string, string | number> = {
     COMPOSE_PROJECT_NAME: `starrocks-${cluster.name}`,
     CLUSTER: cluster.name,
@@ -95,16 +95,16 @@ export function composeEnv(cluster: Cluster, host: Host, digests: Digests): Env 
     env['FE_DIGEST'] = digests['starrocks-fe'] ?? '';
   }
   for (const be of host.be) {
-    const prefix = bePrefix(be.index);
+    const prefix = beEnvPrefix(be.index);
     env[`${prefix}_IMAGE`] = cluster.images.be;
     env[`${prefix}_CONTAINER_MEMORY`] = be.container_memory;
     for (const position of be.storage.keys()) env[`${prefix}_STORAGE_${position}`] = storageSource(be, position);
     env[`${prefix}_STATE`] = stateCopySource(be);
-    env[`${prefix}_DIGEST`] = digests[beName(be.index)] ?? '';
+    env[`${prefix}_DIGEST`] = digests[beServiceName(be.index)] ?? '';
   }
-  for (const name of toolsOf(host)) {
+  for (const name of toolsOnHost(host)) {
     env[`${name.toUpperCase()}_IMAGE`] = cluster.images[name];
-    env[`${name.toUpperCase()}_DIGEST`] = digests[toolName(name)] ?? '';
+    env[`${name.toUpperCase()}_DIGEST`] = digests[toolServiceName(name)] ?? '';
   }
   return env;
 }

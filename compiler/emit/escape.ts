@@ -1,7 +1,7 @@
 /** Escapes text for the README of generated/, so that a name from cluster.yaml never becomes markup. */
 
 /** Escapes text for a sentence or a cell of a table. */
-export const markdown = (text: string): string =>
+export const escapeMarkdownText = (text: string): string =>
   text
     .replaceAll('&', '&amp;')
     .replaceAll('<', '&lt;')
@@ -9,12 +9,12 @@ export const markdown = (text: string): string =>
     .replace(/\s+/g, ' ');
 
 /** Renders text as code within a sentence, in a fence that is longer than the backticks in the text. */
-export function code(text: string): string {
+export function markdownCodeSpan(text: string): string {
   const line = text.replace(/\s+/g, ' ');
   const fence = '`'.repeat(Math.max(0, ...[...line.matchAll(/`+/g)].map(([ticks]) => ticks.length)) + 1);
   return line.includes('`') ? `${fence} ${line} ${fence}` : `${fence}${line}${fence}`;
 }
 
 /** Escapes text for a quoted label of a mermaid drawing, with mermaid's own entities. */
-export const mermaid = (text: string): string =>
+export const escapeMermaidLabel = (text: string): string =>
   text.replace(/[^A-Za-z0-9 .,:_-]/gu, character => `#${character.codePointAt(0)};`);

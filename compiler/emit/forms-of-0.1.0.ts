@@ -1,7 +1,7 @@
-import { nameFor } from '../contract/address.ts';
-import { ownPlaces } from '../rules/conf.ts';
-import { FROM_CLUSTER_YAML, SECURITY_MANAGER } from './conf.ts';
-import { inForm } from './forms-of-0.2.0.ts';
+import { syntheticHostName } from '../contract/address.ts';
+import { COMPILER_CONF_PATHS } from '../rules/conf.ts';
+import { SECURITY_MANAGER_OPTION, USER_LINES_HEADING } from './conf.ts';
+import { inLayoutOf020 } from './forms-of-0.2.0.ts';
 import { sha256 } from './sha256.ts';
 
 /*
@@ -16,7 +16,7 @@ const SCRIPTS: Readonly<Record<string, string>> = {
   'run/bin/fe-entrypoint.sh': '5ebd3637539d29abdfc237481bb1c822bfa5d78438cfece0e35b71a6df08306b',
 };
 
-const SINCE =
+const LINES_ADDED_SINCE =
   /^(# The container's log .*|# On the disk .*|(sys_log_to_console|(sys|audit)_log_enable_compress|profile_log_roll_size_mb|spill_local_storage_dir) = .*)\n/gm;
 const OPENED = /^JAVA_OPTS\w* = "(--add-opens=java\.base\/[\w.]+=ALL-UNNAMED ?){3}"$/m;
 const JAVA =
@@ -24,28 +24,30 @@ const JAVA =
 const NIO = 'mysql_service_nio_enabled = ';
 
 /** Sets of lines that 0.1.0 may have copied from cluster.yaml to a conf file, and that this release leaves out. */
-export const LEFT_OUT: readonly (readonly string[])[] = [
+export const EXTRA_CONF_LINES_OF_010: readonly (readonly string[])[] = [
   [],
   ['spill_local_storage_dir'],
   ['plugin_dir'],
   ['profile_log_dir'],
   ['plugin_dir', 'profile_log_dir'],
-].map(names => names.map(name => `${name} = ${ownPlaces[name]}`));
+].map(names => names.map(name => `${name} = ${COMPILER_CONF_PATHS[name]}`));
 
 /** @param leftOut lines that 0.1.0 also wrote into conf files */
 export function fileDigestOf010(path: string, text: string, leftOut: readonly string[]): string {
   const script = SCRIPTS[path];
   if (script !== undefined) return script;
-  const [ours = '', ...own] = inForm(path, text.replace(SECURITY_MANAGER, '')).split(`\n${FROM_CLUSTER_YAML}\n`);
+  const [ours = '', ...own] = inLayoutOf020(path, text.replace(SECURITY_MANAGER_OPTION, '')).split(
+    `\n${USER_LINES_HEADING}\n`,
+  );
   const nio = own.some(lines => lines.includes(NIO)) ? '' : `${NIO}true\n`;
   const written = ours
-    .replace(SINCE, '')
+    .replace(LINES_ADDED_SINCE, '')
     .replace(OPENED, () => JAVA)
     .replace(/^default_replication_num = .*\n/m, line => `${line}${nio}`);
   if (leftOut.length === 0 || !path.endsWith('.conf'))
-    return sha256([written, ...own].join(`\n${FROM_CLUSTER_YAML}\n`));
+    return sha256([written, ...own].join(`\n${USER_LINES_HEADING}\n`));
   const lines = [...own.flatMap(lines => lines.split('\n').filter(line => line !== '')), ...leftOut].sort();
-  return sha256(`${written}\n${FROM_CLUSTER_YAML}\n${lines.join('\n')}\n`);
+  return sha256(`${written}\n${USER_LINES_HEADING}\n${lines.join('\n')}\n`);
 }
 
 /** @param rendered JSON of the service, with all values */
@@ -53,4 +55,4 @@ export const definitionOf010 = (rendered: string, address: string): string =>
   rendered
     .replace(/"[^"]*\/data\/fe\/plugins:[^"]*",/, '')
     .replace('"--noproxy","*",', '')
-    .replace(',"logging":', `,"extra_hosts":["${nameFor(address)}:${address}"],"logging":`);
+    .replace(',"logging":', `,"extra_hosts":["${syntheticHostName(address)}:${address}"],"logging":`);

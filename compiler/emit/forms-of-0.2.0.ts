@@ -1,4 +1,4 @@
-import { FROM_CLUSTER_YAML, SECURITY_MANAGER, UTF_8 } from './conf.ts';
+import { SECURITY_MANAGER_OPTION, USER_LINES_HEADING, UTF_8_OPTION } from './conf.ts';
 import { sha256 } from './sha256.ts';
 
 /*
@@ -11,19 +11,19 @@ import { sha256 } from './sha256.ts';
  * Finds the compiler's own security manager option by the policy after it. If a user sets the same option, that one
  * comes later and still counts for the digest.
  */
-const OURS = `${SECURITY_MANAGER} -Djava.security.policy=\${STARROCKS_HOME}`;
+const OWN_SECURITY_OPTIONS = `${SECURITY_MANAGER_OPTION} -Djava.security.policy=\${STARROCKS_HOME}`;
 
 /**
  * Lines that later releases added. They must not change a digest, because releases before 0.3.0 kept no digests.txt.
  */
-export const LATER_LINES: ReadonlySet<string> = new Set([
+export const LINES_ADDED_AFTER_020: ReadonlySet<string> = new Set([
   'tablet_sched_checker_interval_seconds = 3',
   'graceful_exit_wait_for_frontend_heartbeat = true',
   'loop_count_wait_fragments_finish = 10',
 ]);
 
 /** Scripts that have changed since, with their digest in 0.2.0. */
-const WAITING: Readonly<Record<string, string>> = {
+const CHANGED_SCRIPTS: Readonly<Record<string, string>> = {
   'run/bin/be-entrypoint.sh': '86ca60b724d4313b6771173e8c9fb67eaacaec6128c4ee2e57ca532da375f64b',
 };
 
@@ -66,7 +66,7 @@ const COMPILED = '# Compiled from cluster.yaml: change that file and run `npm ru
 const CONF = [COMPILED, '# ${NAME} is filled by StarRocks from the env file of this host.', ''];
 
 /** Comments, blank lines and the order of keys in 0.2.0; null for a file without such a form. */
-function formOf(path: string, text: string): readonly string[] | null {
+function layoutOf020(path: string, text: string): readonly string[] | null {
   if (path === 'conf/fe/fe.conf') {
     return [
       ...[...CONF, 'LOG_DIR JAVA_OPTS', ''],
@@ -101,18 +101,18 @@ function formOf(path: string, text: string): readonly string[] | null {
   ];
 }
 
-export const linesOf = (text: string): string[] => text.split('\n').filter(line => !/^\s*(#|$)/.test(line));
+export const significantLines = (text: string): string[] => text.split('\n').filter(line => !/^\s*(#|$)/.test(line));
 
 /** Returns the settings of an env or conf file in the form of 0.2.0. Keys that it did not have stand at the end. */
-export function inForm(path: string, text: string): string {
-  const form = formOf(path, text);
+export function inLayoutOf020(path: string, text: string): string {
+  const form = layoutOf020(path, text);
   if (form === null) return text;
   // Remove only the first match, which is the compiler's own option. A user's copy of it comes later.
-  const old = path === 'conf/fe/fe.conf' ? text.replace(UTF_8, '') : text;
-  const [ours = '', own = ''] = old.split(`\n${FROM_CLUSTER_YAML}\n`);
+  const old = path === 'conf/fe/fe.conf' ? text.replace(UTF_8_OPTION, '') : text;
+  const [ours = '', own = ''] = old.split(`\n${USER_LINES_HEADING}\n`);
   const settings = new Map(
-    linesOf(ours)
-      .filter(line => !LATER_LINES.has(line))
+    significantLines(ours)
+      .filter(line => !LINES_ADDED_AFTER_020.has(line))
       .map(line => [/^[^\s=]+/.exec(line)?.[0] ?? line, line]),
   );
   const take = (key: string): string[] => {
@@ -121,16 +121,18 @@ export function inForm(path: string, text: string): string {
     return line === undefined ? [] : [line];
   };
   const known = form.flatMap(entry => (/^(#|$)/.test(entry) ? [entry] : entry.split(' ').flatMap(take)));
-  const added = own === '' ? [] : ['', '# From cluster.yaml:', ...linesOf(own).sort()];
+  const added = own === '' ? [] : ['', '# From cluster.yaml:', ...significantLines(own).sort()];
   return [...known, ...settings.values(), ...added, ''].join('\n');
 }
 
 /** Returns the hash with which a file enters the digests of the services that mount it. */
-export function fileDigest(path: string, text: string): string {
-  const code = linesOf(text).join('\n');
-  const same = WAITING[path] ?? WHOLE_TEXTS[sha256(code)] ?? PROXY_TEXTS[sha256(code)];
+export function mountedFileDigest(path: string, text: string): string {
+  const code = significantLines(text).join('\n');
+  const same = CHANGED_SCRIPTS[path] ?? WHOLE_TEXTS[sha256(code)] ?? PROXY_TEXTS[sha256(code)];
   if (same !== undefined) return same;
   if (path.startsWith('run/')) return sha256(code);
   if (path.startsWith('conf/grafana/datasources/')) return sha256(`${COMPILED}\n${code}\n`);
-  return sha256(inForm(path, text.replace(OURS, OURS.slice(SECURITY_MANAGER.length))));
+  return sha256(
+    inLayoutOf020(path, text.replace(OWN_SECURITY_OPTIONS, OWN_SECURITY_OPTIONS.slice(SECURITY_MANAGER_OPTION.length))),
+  );
 }

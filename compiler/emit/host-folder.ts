@@ -1,6 +1,6 @@
 import { keepalivedFiles } from '../clients/keepalived.ts';
-import { proxyFiles } from '../clients/proxy.ts';
-import { isIpv6, isName } from '../contract/address.ts';
+import { haproxyFiles } from '../clients/proxy.ts';
+import { isIpv6, isNameAddress } from '../contract/address.ts';
 import { APP_ENV } from '../contract/app-env.ts';
 import type {
   BeService,
@@ -12,8 +12,8 @@ import type {
   ToolService,
 } from '../contract/cluster-json.ts';
 import type { Be, Cluster, Fe, Host } from '../model/cluster.ts';
-import { toolName, toolsOf } from '../monitoring/tool-kinds.ts';
-import { toolFiles } from '../monitoring/tools.ts';
+import { toolServiceName, toolsOnHost } from '../monitoring/tool-kinds.ts';
+import { monitoringMounts } from '../monitoring/tools.ts';
 import { parseSize } from '../rules/size.ts';
 import asUser from '../scripts/as-user.sh';
 import beEntrypoint from '../scripts/be-entrypoint.sh';
@@ -21,16 +21,16 @@ import beHealthCheck from '../scripts/be-health-check.sh';
 import feEntrypoint from '../scripts/fe-entrypoint.sh';
 import withNames from '../scripts/with-names.sh';
 import withSecrets from '../scripts/with-secrets.sh';
-import { beConf, feConf } from './conf.ts';
-import { appEnv, beEnv, composeEnv, type Digests, feEnv } from './env-files.ts';
-import { envText } from './env-text.ts';
-import { type Before, digestsOf, type Known } from './kept-digests.ts';
-import { type MountedFile, mountedFile, textsAmong } from './mounted-file.ts';
-import { atAddress } from './service-digest.ts';
-import { beFolder, beFolders, beName, feFolders } from './service-folders.ts';
+import { renderBeConf, renderFeConf } from './conf.ts';
+import { composeEnv, type DigestsByService, renderAppEnv, renderBeEnv, renderFeEnv } from './env-files.ts';
+import { renderEnvFile } from './env-text.ts';
+import { type DigestHistory, type KnownDigest, prepareKnownDigests } from './kept-digests.ts';
+import { embeddedFileMounts, type MountedFile, mountedFile } from './mounted-file.ts';
+import { withHostAddress } from './service-digest.ts';
+import { beFolderName, beMountedFolders, beServiceName, feMountedFolders } from './service-folders.ts';
 import { sha256 } from './sha256.ts';
-import { remembered, Shared } from './shared.ts';
-import { textFor } from './text-for.ts';
+import { getOrCreate, RenderCache } from './shared.ts';
+import { adaptToAddressKind } from './text-for.ts';
 
 /** A file of generated/, or of a host's folder there. */
 export interface EmittedFile {
@@ -44,40 +44,46 @@ export interface EmittedHost {
   /** The host's entry for cluster.json. */
   readonly compiled: CompiledHost;
   /** The digests of its services that the next compile must know. */
-  readonly known: readonly (readonly [ServiceName, readonly Known[]])[];
+  readonly known: readonly (readonly [ServiceName, readonly KnownDigest[]])[];
 }
 
 /** Returns a function that renders the folder of a host. It prepares the texts once for all hosts that are alike. */
-export function hostEmitter(cluster: Cluster, before: Before): (host: Host) => EmittedHost {
-  const shared = new Shared();
+export function hostEmitter(cluster: Cluster, before: DigestHistory): (host: Host) => EmittedHost {
+  const shared = new RenderCache();
   const emitters = new Map<string, (host: Host) => EmittedHost>();
-  return host => remembered(emitters, likeness(cluster, host), () => emitterFor(cluster, host, shared, before))(host);
+  return host =>
+    getOrCreate(emitters, hostGroupKey(cluster, host), () => emitterFor(cluster, host, shared, before))(host);
 }
 
 /** Returns a text that is equal for hosts whose mounted files and definitions differ only in HOST_IP. */
-function likeness({ master_host }: Cluster, host: Host): string {
+function hostGroupKey({ master_host }: Cluster, host: Host): string {
   const { address } = host;
   // The files of tools have the address in many places, and the founding FE has another FE_INDEX.
-  if (toolsOf(host).length > 0 || address === master_host) return address;
-  return JSON.stringify({ ...host, address: [isName(address), isIpv6(address)], ssh: null });
+  if (toolsOnHost(host).length > 0 || address === master_host) return address;
+  return JSON.stringify({ ...host, address: [isNameAddress(address), isIpv6(address)], ssh: null });
 }
 
 /** @param first represents all hosts that have the same `hostGroupKey` */
-function emitterFor(cluster: Cluster, first: Host, shared: Shared, before: Before): (host: Host) => EmittedHost {
+function emitterFor(
+  cluster: Cluster,
+  first: Host,
+  shared: RenderCache,
+  before: DigestHistory,
+): (host: Host) => EmittedHost {
   const ofFirst = mountedFiles(cluster, first, shared);
   const { services, text } = shared.shape(first);
   const env = composeEnv(cluster, first, {});
   const digesters = services.map(({ name, definition }) => {
     const texts = { name, definition, env, deploy_dir: first.deploy_dir, files: ofFirst, shared };
-    return [name, digestsOf(cluster, first, texts, before)] as const;
+    return [name, prepareKnownDigests(cluster, first, texts, before)] as const;
   });
   return host => {
-    const mounted = ofFirst.map(file => atAddress(file, host.address));
+    const mounted = ofFirst.map(file => withHostAddress(file, host.address));
     const known = digesters.map(([name, digestsAt]) => [name, digestsAt(host.address, mounted)] as const);
-    const digests: Digests = Object.fromEntries(known.map(([name, [present]]) => [name, present?.digest]));
+    const digests: DigestsByService = Object.fromEntries(known.map(([name, [present]]) => [name, present?.digest]));
     const unmounted = [
-      mountedFile('.env', envText(composeEnv(cluster, host, digests))),
-      mountedFile(APP_ENV, appEnv(cluster, host)),
+      mountedFile('.env', renderEnvFile(composeEnv(cluster, host, digests))),
+      mountedFile(APP_ENV, renderAppEnv(cluster, host)),
       mountedFile('docker-compose.yml', text),
     ];
     const files = [...mounted, ...unmounted].sort((a, b) => (a.path < b.path ? -1 : 1));
@@ -90,53 +96,53 @@ const script = (name: string, text: string, services: readonly ServiceName[]): M
   services.length === 0 ? [] : [{ path: `run/bin/${name}`, text, mode: '0755', services }];
 
 /** Returns the files that containers mount. They are part of the services' digests. */
-function mountedFiles(cluster: Cluster, host: Host, shared: Shared): MountedFile[] {
-  const bes = host.be.map(be => beName(be.index));
+function mountedFiles(cluster: Cluster, host: Host, shared: RenderCache): MountedFile[] {
+  const bes = host.be.map(be => beServiceName(be.index));
   const named = Object.keys(host.extra_hosts).length === 0 ? [] : servicesWith(host, () => true);
   const owned = host.run_as === null ? [] : servicesWith(host, () => true);
   const secretive = servicesWith(host, ({ secrets }) => Object.keys(secrets).length > 0);
   return [
     ...(host.fe === null ? [] : feFiles(cluster, host, host.fe)),
     ...host.be.flatMap(be => beFiles(cluster, host, be, shared)),
-    ...script('be-entrypoint.sh', textFor(host.address, beEntrypoint), bes),
+    ...script('be-entrypoint.sh', adaptToAddressKind(host.address, beEntrypoint), bes),
     ...script('be-health-check.sh', beHealthCheck, bes),
-    ...textsAmong(host.fe?.files ?? [], 'starrocks-fe'),
+    ...embeddedFileMounts(host.fe?.files ?? [], 'starrocks-fe'),
     // The BEs of a machine share theirs.
-    ...textsAmong(host.be[0]?.files ?? [], ...bes),
+    ...embeddedFileMounts(host.be[0]?.files ?? [], ...bes),
     ...script('with-names.sh', withNames, named),
     ...script('with-secrets.sh', withSecrets, secretive),
     ...script('as-user.sh', asUser, owned),
-    ...toolFiles(cluster, host),
-    ...proxyFiles(cluster, host),
+    ...monitoringMounts(cluster, host),
+    ...haproxyFiles(cluster, host),
     ...keepalivedFiles(host),
   ];
 }
 
 const servicesWith = ({ fe, be }: Host, has: (service: Fe | Be) => boolean): ServiceName[] => [
   ...(fe !== null && has(fe) ? (['starrocks-fe'] as const) : []),
-  ...be.filter(has).map(({ index }) => beName(index)),
+  ...be.filter(has).map(({ index }) => beServiceName(index)),
 ];
 
 const feFiles = (cluster: Cluster, host: Host, fe: Fe): MountedFile[] => [
-  mountedFile('starrocks-fe.env', feEnv(cluster, host, fe), 'starrocks-fe'),
+  mountedFile('starrocks-fe.env', renderFeEnv(cluster, host, fe), 'starrocks-fe'),
   mountedFile(
     'conf/fe/fe.conf',
-    textFor(host.address, feConf(fe.conf, host.fe_java_options, cluster.version)),
+    adaptToAddressKind(host.address, renderFeConf(fe.conf, host.fe_java_options, cluster.version)),
     'starrocks-fe',
   ),
-  ...script('fe-entrypoint.sh', textFor(host.address, feEntrypoint), ['starrocks-fe']),
+  ...script('fe-entrypoint.sh', adaptToAddressKind(host.address, feEntrypoint), ['starrocks-fe']),
 ];
 
-function beFiles(cluster: Cluster, host: Host, be: Be, shared: Shared): MountedFile[] {
-  const name = beName(be.index);
+function beFiles(cluster: Cluster, host: Host, be: Be, shared: RenderCache): MountedFile[] {
+  const name = beServiceName(be.index);
   const settings = [be.conf, host.be_java_options, cluster.version, spillFolder(be)] as const;
-  const conf = textFor(
+  const conf = adaptToAddressKind(
     host.address,
-    shared.once('be.conf', JSON.stringify(settings), () => beConf(...settings)),
+    shared.once('be.conf', JSON.stringify(settings), () => renderBeConf(...settings)),
   );
   return [
-    mountedFile(`${name}.env`, beEnv(cluster, host, be), name),
-    mountedFile(`conf/${beFolder(be.index)}/${be.index === 'cn' ? 'cn' : 'be'}.conf`, conf, name),
+    mountedFile(`${name}.env`, renderBeEnv(cluster, host, be), name),
+    mountedFile(`conf/${beFolderName(be.index)}/${be.index === 'cn' ? 'cn' : 'be'}.conf`, conf, name),
   ];
 }
 
@@ -144,8 +150,8 @@ function compiledHost(
   cluster: Cluster,
   host: Host,
   files: readonly MountedFile[],
-  digests: Digests,
-  shared: Shared,
+  digests: DigestsByService,
+  shared: RenderCache,
 ): CompiledHost {
   const listed = files.map(
     ({ path, text, mode, services }): CompiledFile => ({
@@ -170,7 +176,7 @@ function compiledHost(
     files: listed,
     fe: host.fe === null ? null : compiledFe(cluster, host, host.fe, digests),
     be: host.be.map(be => compiledBe(cluster, host, be, digests)),
-    ...(toolsOf(host).length > 0 && { tools: compiledTools(cluster, host, digests) }),
+    ...(toolsOnHost(host).length > 0 && { tools: compiledTools(cluster, host, digests) }),
   };
 }
 
@@ -178,7 +184,7 @@ function compiledHost(
 const spillFolder = ({ folders }: Be) => (folders.spill === null ? 'storage/spill' : 'spill/data');
 
 /** Omits keys without a value, because an earlier release refuses keys of cluster.json that it does not know. */
-const onlyIfThere = (
+const optionalServiceKeys = (
   { conf_ports, secrets }: Fe | Be,
   memory_nodes: string | null,
 ): Pick<FeService, 'conf_ports' | 'secrets' | 'memory_nodes'> => ({
@@ -187,7 +193,7 @@ const onlyIfThere = (
   ...(memory_nodes !== null && { memory_nodes }),
 });
 
-const compiledFe = (cluster: Cluster, host: Host, fe: Fe, digests: Digests): FeService => ({
+const compiledFe = (cluster: Cluster, host: Host, fe: Fe, digests: DigestsByService): FeService => ({
   kind: 'fe',
   name: 'starrocks-fe',
   role: fe.role,
@@ -195,28 +201,28 @@ const compiledFe = (cluster: Cluster, host: Host, fe: Fe, digests: Digests): FeS
   digest: digests['starrocks-fe'] ?? '',
   ports: cluster.fe_ports,
   heap_mib: fe.heap_mib,
-  folders: feFolders(host),
-  ...onlyIfThere(fe, host.resources.memory_nodes),
+  folders: feMountedFolders(host),
+  ...optionalServiceKeys(fe, host.resources.memory_nodes),
 });
 
-const compiledBe = (cluster: Cluster, host: Host, be: Be, digests: Digests): BeService => ({
+const compiledBe = (cluster: Cluster, host: Host, be: Be, digests: DigestsByService): BeService => ({
   kind: 'be',
-  name: beName(be.index),
+  name: beServiceName(be.index),
   index: be.index,
   image: cluster.images.be,
-  digest: digests[beName(be.index)] ?? '',
+  digest: digests[beServiceName(be.index)] ?? '',
   ports: be.ports,
   mem_limit: be.mem_limit,
-  folders: beFolders(host, be),
-  ...onlyIfThere(be, be.memory_nodes),
+  folders: beMountedFolders(host, be),
+  ...optionalServiceKeys(be, be.memory_nodes),
 });
 
-const compiledTools = ({ images }: Cluster, host: Host, digests: Digests): ToolService[] =>
-  toolsOf(host).map(kind => ({
+const compiledTools = ({ images }: Cluster, host: Host, digests: DigestsByService): ToolService[] =>
+  toolsOnHost(host).map(kind => ({
     kind,
-    name: toolName(kind),
+    name: toolServiceName(kind),
     image: images[kind],
-    digest: digests[toolName(kind)] ?? '',
+    digest: digests[toolServiceName(kind)] ?? '',
     ...portsOf(host, kind),
     data: `${host.deploy_dir}/data/${kind}`,
   }));

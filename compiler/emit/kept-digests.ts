@@ -1,35 +1,41 @@
 import type { ClusterJson, ServiceName } from '../contract/cluster-json.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
-import { CHANGES, type Change, forcedRestarts, kindOf } from './next-restart.ts';
-import { addressIn, effectDigests, isDigestOf010, type ServiceTexts, serviceDigests } from './service-digest.ts';
-import { beName } from './service-folders.ts';
+import { CONTAINER_CHANGES, type ContainerChange, forcedRestarts, nodeKindOfService } from './next-restart.ts';
+import {
+  isDigestOf010,
+  prepareEffectDigest,
+  prepareServiceDigest,
+  type ServiceTexts,
+  serviceAddress,
+} from './service-digest.ts';
+import { beServiceName } from './service-folders.ts';
 import { sha256 } from './sha256.ts';
-import { canonical, type Wishes } from './wish.ts';
+import { canonicalJson, type DeclaredDigests } from './wish.ts';
 
 /** The file below generated/ that remembers digests. */
-export const DIGESTS = 'digests.txt';
+export const DIGESTS_FILE = 'digests.txt';
 
-const KNOWS = '# Written with the changes of starrocks-ha ';
+const RELEASE_LINE_PREFIX = '# Written with the changes of starrocks-ha ';
 
 const HEADER = `# The digests of containers. With this file, an update of starrocks-ha restarts no node. If git reports a conflict here,
 # run \`npm run compile\`.
-${KNOWS}${CHANGES[0]?.release}
+${RELEASE_LINE_PREFIX}${CONTAINER_CHANGES[0]?.release}
 `;
 
 /** Returns the changes of this program that generated/ did not have yet. @param files by path below generated/ */
-export function changesSince(files: ReadonlyMap<string, string>): readonly Change[] {
-  const known = files.get(DIGESTS)?.split(KNOWS)[1]?.split('\n')[0];
+export function containerChangesSince(files: ReadonlyMap<string, string>): readonly ContainerChange[] {
+  const known = files.get(DIGESTS_FILE)?.split(RELEASE_LINE_PREFIX)[1]?.split('\n')[0];
   // Only 0.1.0 wrote no files for monitoring.
   const release = known ?? ([...files.keys()].some(path => path.startsWith('monitoring/')) ? '0.2.0' : '0.1.0');
-  const first = CHANGES.findIndex(change => change.release === release);
-  return first < 0 ? CHANGES : CHANGES.slice(0, first);
+  const first = CONTAINER_CHANGES.findIndex(change => change.release === release);
+  return first < 0 ? CONTAINER_CHANGES : CONTAINER_CHANGES.slice(0, first);
 }
 
 /**
  * A line of digests.txt. `digest` is the container's label; `effect` and `wish` are the two hashes by which a later
  * compile recognises it.
  */
-export interface Known {
+export interface KnownDigest {
   readonly digest: string;
   readonly effect: string;
   readonly wish: string;
@@ -38,23 +44,23 @@ export interface Known {
 }
 
 /** By `ADDRESS SERVICE`. */
-export type KnownDigests = ReadonlyMap<string, readonly Known[]>;
+export type KnownDigests = ReadonlyMap<string, readonly KnownDigest[]>;
 
 /** The digests of the last compile, and the digests of what cluster.yaml declares now. */
-export interface Before {
+export interface DigestHistory {
   readonly known: KnownDigests;
   /** The digests in the previous cluster.json, by `ADDRESS SERVICE`. */
   readonly digests: ReadonlyMap<string, string>;
-  readonly wishes: Wishes;
+  readonly wishes: DeclaredDigests;
 }
 
-export const NOTHING_BEFORE: Before = { known: new Map(), digests: new Map(), wishes: new Map() };
+export const EMPTY_DIGEST_HISTORY: DigestHistory = { known: new Map(), digests: new Map(), wishes: new Map() };
 
 const LINE = /^(\S+ \S+) ([0-9a-f]{64}) ([0-9a-f]{16}) ([0-9a-f]{16}|-)( earlier)?$/;
 
 /** Parses digests.txt. It skips lines of any other form, such as the markers of a merge conflict. */
-export function readDigests(text: string): KnownDigests {
-  const found = new Map<string, Known[]>();
+export function parseDigestsFile(text: string): KnownDigests {
+  const found = new Map<string, KnownDigest[]>();
   for (const line of text.split('\n')) {
     const [, service = '', digest = '', effect = '', wish = '', earlier] = LINE.exec(line) ?? [];
     if (service === '') continue;
@@ -65,7 +71,7 @@ export function readDigests(text: string): KnownDigests {
   return found;
 }
 
-export const digestsText = (all: KnownDigests): string =>
+export const renderDigestsFile = (all: KnownDigests): string =>
   `${HEADER}${[...all]
     .flatMap(([service, known]) =>
       known.map(({ digest, effect, wish, earlier }) =>
@@ -76,39 +82,47 @@ export const digestsText = (all: KnownDigests): string =>
     .join('')}`;
 
 /** How many digests a service remembers, so that reverting an edit brings the earlier digest back. */
-const REMEMBERED = 3;
+const MAX_REMEMBERED_DIGESTS = 3;
 
 /**
  * Returns the digests to remember for a service, the current one first. A known digest stays current if its effect or
  * its wish is unchanged.
  * @param now the hashes that this release computes
  */
-export function keepDigest(known: readonly Known[], now: Omit<Known, 'earlier'>): readonly Known[] {
+export function keepDigest(known: readonly KnownDigest[], now: Omit<KnownDigest, 'earlier'>): readonly KnownDigest[] {
   const same =
     known.find(({ effect }) => effect === now.effect) ?? known.find(({ wish }) => wish !== '-' && wish === now.wish);
   const digest = same?.digest ?? now.digest;
   const others = known.filter(one => one.earlier && one.digest !== digest);
-  return [{ ...now, digest, earlier: digest !== now.digest }, ...others].slice(0, REMEMBERED);
+  return [{ ...now, digest, earlier: digest !== now.digest }, ...others].slice(0, MAX_REMEMBERED_DIGESTS);
 }
 
 /** Adds the forced restarts to a digest. */
-function marked(name: ServiceName, digest: string): string {
+function withForcedRestarts(name: ServiceName, digest: string): string {
   const forced = forcedRestarts(name).map(({ release }) => release);
   return forced.length === 0 ? digest : sha256(`${digest} ${forced}`);
 }
 
 /** Returns a function that computes this release's digest and effect of a service for any machine address. */
-function given(texts: ServiceTexts, release: string): (address: string) => Pick<Known, 'digest' | 'effect'> {
-  const [digestAt, effectAt] = [serviceDigests(texts), effectDigests(texts, release)];
+function currentDigests(
+  texts: ServiceTexts,
+  release: string,
+): (address: string) => Pick<KnownDigest, 'digest' | 'effect'> {
+  const [digestAt, effectAt] = [prepareServiceDigest(texts), prepareEffectDigest(texts, release)];
   return address => ({
-    digest: marked(texts.name, digestAt(address)),
-    effect: marked(texts.name, effectAt(address)).slice(0, 16),
+    digest: withForcedRestarts(texts.name, digestAt(address)),
+    effect: withForcedRestarts(texts.name, effectAt(address)).slice(0, 16),
   });
 }
 
 /** Whether a container with this digest already runs with these texts, and needs no restart. */
-export function standsFor(digest: string, texts: ServiceTexts, release: string, known: readonly Known[]): boolean {
-  const now = given(texts, release)(addressIn(texts));
+export function digestMatchesTexts(
+  digest: string,
+  texts: ServiceTexts,
+  release: string,
+  known: readonly KnownDigest[],
+): boolean {
+  const now = currentDigests(texts, release)(serviceAddress(texts));
   return (
     digest === now.digest ||
     known.some(one => one.digest === digest && one.effect === now.effect) ||
@@ -120,13 +134,18 @@ export function standsFor(digest: string, texts: ServiceTexts, release: string, 
  * Returns the digest of a service, followed by earlier ones that an edit may bring back.
  * @param files those that the machine with this address mounts
  */
-export type DigestsAt = (address: string, files: ServiceTexts['files']) => readonly Known[];
+export type KnownDigestsAt = (address: string, files: ServiceTexts['files']) => readonly KnownDigest[];
 
 /** Prepares the digests of a service for all machines that differ from this one only in their address. */
-export function digestsOf(cluster: Cluster, host: Host, texts: ServiceTexts, before: Before): DigestsAt {
+export function prepareKnownDigests(
+  cluster: Cluster,
+  host: Host,
+  texts: ServiceTexts,
+  before: DigestHistory,
+): KnownDigestsAt {
   const { name } = texts;
-  const givenAt = given(texts, cluster.version);
-  const wishAt = wished(cluster, host, texts, before.wishes);
+  const givenAt = currentDigests(texts, cluster.version);
+  const wishAt = prepareWishDigest(cluster, host, texts, before.wishes);
   return (address, files) => {
     const { digest, effect } = givenAt(address);
     const wish = wishAt(address);
@@ -140,28 +159,28 @@ export function digestsOf(cluster: Cluster, host: Host, texts: ServiceTexts, bef
 }
 
 /** Returns a function that hashes what cluster.yaml declares for a service at an address; `-` means no hash. */
-function wished(
+function prepareWishDigest(
   cluster: Cluster,
   host: Host,
   { name, shared }: ServiceTexts,
-  wishes: Wishes,
+  wishes: DeclaredDigests,
 ): (address: string) => string {
   // Tools get no wish, so a change of their effect restarts them at once, even if it comes from an update of this
   // program.
-  if (kindOf(name) === null) return () => '-';
+  if (nodeKindOfService(name) === null) return () => '-';
   const { images, fe_ports } = cluster;
-  const ports = host.be.find(({ index }) => beName(index) === name)?.ports;
-  const others = [kindOf(name) === 'fe' ? images.fe : images.be, fe_ports, ports];
-  // The text of `canonical([wish, ...others])`, whose end most machines share.
-  const end = shared.once('wish', JSON.stringify(others), () => canonical(others).slice(1));
+  const ports = host.be.find(({ index }) => beServiceName(index) === name)?.ports;
+  const others = [nodeKindOfService(name) === 'fe' ? images.fe : images.be, fe_ports, ports];
+  // The text of `canonicalJson([wish, ...others])`, whose end most machines share.
+  const end = shared.once('wish', JSON.stringify(others), () => canonicalJson(others).slice(1));
   return address => {
     const wish = wishes.get(address);
-    return wish === undefined ? '-' : marked(name, sha256(`["${wish}",${end}`)).slice(0, 16);
+    return wish === undefined ? '-' : withForcedRestarts(name, sha256(`["${wish}",${end}`)).slice(0, 16);
   };
 }
 
 /** @param json the last cluster.json of any release */
-export function digestsIn(json: unknown): ReadonlyMap<string, string> {
+export function digestsInClusterJson(json: unknown): ReadonlyMap<string, string> {
   const hosts = (json as Pick<ClusterJson, 'hosts'> | undefined)?.hosts ?? [];
   return new Map(
     hosts.flatMap(({ address, fe, be }) =>

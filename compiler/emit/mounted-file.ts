@@ -18,7 +18,7 @@ export const mountedFile = (path: string, text: string, ...services: ServiceName
 });
 
 /** Returns the files whose text cluster.yaml holds itself. */
-export const textsAmong = (files: readonly ContainerFile[], ...services: ServiceName[]): MountedFile[] =>
+export const embeddedFileMounts = (files: readonly ContainerFile[], ...services: ServiceName[]): MountedFile[] =>
   files.flatMap(({ source, text }) =>
     text === null ? [] : [mountedFile(source.slice('./'.length), text, ...services)],
   );

@@ -22,7 +22,7 @@ import type { ServiceName } from '../contract/cluster-json.ts';
  */
 
 /** A change in this program that reaches a node only when its container is recreated. */
-export interface Change {
+export interface ContainerChange {
   readonly release: string;
   readonly kind: 'fe' | 'be';
   /** What the node gains, as a phrase that messages put after "take over": `better JVM options`. */
@@ -36,7 +36,7 @@ export interface Change {
 }
 
 /** The newest first. */
-export const CHANGES: readonly Change[] = [
+export const CONTAINER_CHANGES: readonly ContainerChange[] = [
   { release: '0.4.0', kind: 'fe', brings: 'UTF-8 for names in backups' },
   { release: '0.4.0', kind: 'be', brings: 'log files on the machine' },
   { release: '0.4.0', kind: 'fe', brings: 'a quicker repair of replicas' },
@@ -47,13 +47,15 @@ export const CHANGES: readonly Change[] = [
   { release: '0.2.0', kind: 'be', brings: 'a disk for spilled data' },
 ];
 
-export const kindOf = (name: ServiceName): Change['kind'] | null =>
+export const nodeKindOfService = (name: ServiceName): ContainerChange['kind'] | null =>
   name === 'starrocks-fe' ? 'fe' : /^starrocks-(be|cn)/.test(name) ? 'be' : null;
 
 /** Returns the changes for which a service needed another digest without a change of cluster.yaml. */
-export const forcedRestarts = (name: ServiceName): readonly Change[] =>
-  CHANGES.filter(({ kind, restarts }) => restarts !== undefined && kind === kindOf(name));
+export const forcedRestarts = (name: ServiceName): readonly ContainerChange[] =>
+  CONTAINER_CHANGES.filter(({ kind, restarts }) => restarts !== undefined && kind === nodeKindOfService(name));
 
 /** Returns the reasons why the newest release in `CONTAINER_CHANGES` restarts the service; [] if it does not. */
 export const reasonsToRestart = (name: ServiceName): readonly string[] =>
-  forcedRestarts(name).flatMap(({ release, restarts = '' }) => (release === CHANGES[0]?.release ? [restarts] : []));
+  forcedRestarts(name).flatMap(({ release, restarts = '' }) =>
+    release === CONTAINER_CHANGES[0]?.release ? [restarts] : [],
+  );

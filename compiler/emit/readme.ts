@@ -2,27 +2,27 @@ import { hostPort } from '../contract/address.ts';
 import type { BePorts, MonitoringKind } from '../contract/cluster-json.ts';
 import { plural } from '../diagnostics/counted.ts';
 import type { Be, ClientProxy, Cluster, Fe, Host } from '../model/cluster.ts';
-import { isMonitoring, toolName, toolsOf } from '../monitoring/tool-kinds.ts';
+import { isMonitoringTool, toolServiceName, toolsOnHost } from '../monitoring/tool-kinds.ts';
 import { sendsAlerts } from '../monitoring/tools.ts';
-import { code, markdown } from './escape.ts';
+import { escapeMarkdownText, markdownCodeSpan } from './escape.ts';
 import { mysqlCommand } from './mysql-command.ts';
-import { drawing, feRole } from './readme-drawing.ts';
-import { beName } from './service-folders.ts';
+import { clusterDiagram, feRoleLabel } from './readme-drawing.ts';
+import { beServiceName } from './service-folders.ts';
 
 /** Returns generated/README.md, which explains the cluster to a person. */
-export function readme(cluster: Cluster): string {
-  return `# The cluster ${markdown(cluster.name)}
+export function renderReadme(cluster: Cluster): string {
+  return `# The cluster ${escapeMarkdownText(cluster.name)}
 
 Compiled from \`cluster.yaml\`: change that file and run \`npm run compile\`; nothing here is edited by hand.
-StarRocks ${markdown(cluster.version)} on ${count(cluster)}.
+StarRocks ${escapeMarkdownText(cluster.version)} on ${count(cluster)}.
 
-${drawing(cluster)}
+${clusterDiagram(cluster)}
 
 ## Machines
 
 ${machines(cluster)}
 
-${code(cluster.master_host)} founds the cluster, once. Later the leader may be any follower: ask \`SHOW FRONTENDS\`.
+${markdownCodeSpan(cluster.master_host)} founds the cluster, once. Later the leader may be any follower: ask \`SHOW FRONTENDS\`.
 
 All FEs have the same ports:
 
@@ -83,13 +83,13 @@ function machines({ hosts, master_host }: Cluster): string {
   return table(
     head,
     hosts.flatMap(host => {
-      const place = [nameOf(host), markdown(host.labels.location ?? '')];
+      const place = [nameOf(host), escapeMarkdownText(host.labels.location ?? '')];
 
       return [
-        ...(host.fe === null ? [] : [[...place, 'starrocks-fe', feRole(host, master_host), '', '', '', '', '']]),
+        ...(host.fe === null ? [] : [[...place, 'starrocks-fe', feRoleLabel(host, master_host), '', '', '', '', '']]),
         ...host.be.map(({ index, ports }) => [
           ...place,
-          beName(index),
+          beServiceName(index),
           index === 'cn' ? 'CN' : 'BE',
           `${ports.be_port}`,
           `${ports.be_http_port}`,
@@ -97,10 +97,10 @@ function machines({ hosts, master_host }: Cluster): string {
           `${ports.brpc_port}`,
           `${ports.starlet_port}`,
         ]),
-        ...toolsOf(host).map(name => [
+        ...toolsOnHost(host).map(name => [
           ...place,
-          toolName(name),
-          isMonitoring(name) ? 'monitoring' : 'for clients',
+          toolServiceName(name),
+          isMonitoringTool(name) ? 'monitoring' : 'for clients',
           '',
           '',
           '',
@@ -113,7 +113,7 @@ function machines({ hosts, master_host }: Cluster): string {
 }
 
 const nameOf = ({ address, maintenance }: Host): string =>
-  `${markdown(address)}${maintenance ? ' (in maintenance)' : ''}`;
+  `${escapeMarkdownText(address)}${maintenance ? ' (in maintenance)' : ''}`;
 
 const fePorts = ({ fe_ports }: Cluster): string => table(Object.keys(fe_ports), [Object.values(fe_ports).map(String)]);
 
@@ -131,7 +131,7 @@ function connections(cluster: Cluster): string {
           jdbc: `loadbalance://${several.join(',')}`,
         }
       : {
-          where: `Applications connect to ${code(moving.address)}. One of the machines with HAProxy has this address, and HAProxy knows the FEs that serve.`,
+          where: `Applications connect to ${markdownCodeSpan(moving.address)}. One of the machines with HAProxy has this address, and HAProxy knows the FEs that serve.`,
           jdbc: `//${hostPort(moving.address, moving.port)}`,
         };
   const proxy = firstProxy(cluster);
@@ -165,8 +165,8 @@ ${
   password_env === null
     ? 'root has no password: set one (`starrocks.password` in `cluster.yaml`) before anybody else can reach these ports.'
     : user === 'root'
-      ? `root's password is where the deploy takes it from: the variable ${code(password_env)}.`
-      : `Deploys log in as ${code(user)}, with the password in the variable ${code(password_env)}. On a new cluster, root has the same one until it is changed.`
+      ? `root's password is where the deploy takes it from: the variable ${markdownCodeSpan(password_env)}.`
+      : `Deploys log in as ${markdownCodeSpan(user)}, with the password in the variable ${markdownCodeSpan(password_env)}. On a new cluster, root has the same one until it is changed.`
 }`;
 }
 
@@ -182,7 +182,7 @@ function movingProxy(cluster: Cluster): (ClientProxy & { readonly address: strin
 function proxyText(cluster: Cluster): string {
   const first = firstProxy(cluster);
   if (first === undefined) return '';
-  return `Applications connect to HAProxy, which knows the FEs that serve: ${first.hosts.map(host => code(hostPort(host, first.port))).join(' or ')} (MySQL), ${first.hosts.map(host => code(hostPort(host, first.http_port))).join(' or ')} (HTTP).
+  return `Applications connect to HAProxy, which knows the FEs that serve: ${first.hosts.map(host => markdownCodeSpan(hostPort(host, first.port))).join(' or ')} (MySQL), ${first.hosts.map(host => markdownCodeSpan(hostPort(host, first.http_port))).join(' or ')} (HTTP).
 
 `;
 }
@@ -218,14 +218,14 @@ function portsToOpen(cluster: Cluster): string {
         proxy === null
           ? []
           : [
-              ['clients', markdown(address), `${proxy.port} (MySQL), ${proxy.http_port} (HTTP)`],
-              [markdown(address), fe, `${query_port}, ${http_port}`],
-              [markdown(address), be, of('be_http_port')],
+              ['clients', escapeMarkdownText(address), `${proxy.port} (MySQL), ${proxy.http_port} (HTTP)`],
+              [escapeMarkdownText(address), fe, `${query_port}, ${http_port}`],
+              [escapeMarkdownText(address), be, of('be_http_port')],
             ],
       ),
       ...(moving === null
         ? []
-        : [['clients', markdown(moving.address), `${moving.port} (MySQL), ${moving.http_port} (HTTP)`]]),
+        : [['clients', escapeMarkdownText(moving.address), `${moving.port} (MySQL), ${moving.http_port} (HTTP)`]]),
       ['Prometheus', fe, `${http_port}`],
       ['Prometheus', be, of('be_http_port')],
       ['the machine that deploys', 'every machine', `${ssh.join(', ')} (SSH, which carries the SQL too)`],
@@ -234,7 +234,7 @@ function portsToOpen(cluster: Cluster): string {
   const vrrp =
     moving === null
       ? ''
-      : `\n\nAlso let IP protocol 112 (VRRP), which has no ports, pass between ${moving.hosts.map(markdown).join(' and ')}. Otherwise each of them takes ${markdown(moving.address)}.`;
+      : `\n\nAlso let IP protocol 112 (VRRP), which has no ports, pass between ${moving.hosts.map(escapeMarkdownText).join(' and ')}. Otherwise each of them takes ${escapeMarkdownText(moving.address)}.`;
   return `FE machines: ${listed(fes)}. ${be}: ${listed(bes)}.\n\n${rows}${vrrp}`;
 }
 
@@ -244,7 +244,7 @@ const toolPorts = ({ address, monitoring }: Host): string[][] =>
     : [
         [
           'people',
-          markdown(address),
+          escapeMarkdownText(address),
           `${monitoring.ports.grafana} (Grafana), ${monitoring.ports.prometheus} (Prometheus), ${monitoring.ports.alertmanager} (Alertmanager)`,
         ],
       ];
@@ -255,17 +255,21 @@ const META_PORT = 'cloud_native_meta_port';
 const confPorts = (services: readonly (Fe | Be)[]): string[] => [
   ...new Set(
     services.flatMap(({ conf_ports }) =>
-      Object.entries(conf_ports).flatMap(([name, port]) => (name === META_PORT ? [] : [`${port} (${markdown(name)})`])),
+      Object.entries(conf_ports).flatMap(([name, port]) =>
+        name === META_PORT ? [] : [`${port} (${escapeMarkdownText(name)})`],
+      ),
     ),
   ),
 ];
 
 /** A list names this many machines and counts the others, because the table of machines names all of them. */
-const NAMED = 5;
+const MAX_NAMED_HOSTS = 5;
 
 function listed(hosts: readonly Host[]): string {
-  const named = hosts.slice(0, NAMED).map(({ address }) => markdown(address));
-  return [...named, ...(hosts.length > NAMED ? [`and ${hosts.length - NAMED} more`] : [])].join(', ');
+  const named = hosts.slice(0, MAX_NAMED_HOSTS).map(({ address }) => escapeMarkdownText(address));
+  return [...named, ...(hosts.length > MAX_NAMED_HOSTS ? [`and ${hosts.length - MAX_NAMED_HOSTS} more`] : [])].join(
+    ', ',
+  );
 }
 
 function portsOf(hosts: readonly Host[], name: keyof BePorts): string {
@@ -274,7 +278,7 @@ function portsOf(hosts: readonly Host[], name: keyof BePorts): string {
 }
 
 function byHand({ hosts, master_host, password_env }: Cluster): string {
-  const folders = [...new Set(hosts.map(({ deploy_dir }) => deploy_dir))].map(code).join(' or ');
+  const folders = [...new Set(hosts.map(({ deploy_dir }) => deploy_dir))].map(markdownCodeSpan).join(' or ');
   return `Each folder under \`hosts/\` is self-contained. Copy it, with its dot file, to ${folders} on its machine and run
 \`docker compose up -d\` there, on the machines in any order.${
     password_env === null
@@ -285,7 +289,7 @@ node started by hand waits until a deploy registers it.`
 
 Never do by hand:
 
-- Never start a reinstalled ${code(master_host)}, or one whose data and \`state/\` are gone: it would found a second,
+- Never start a reinstalled ${markdownCodeSpan(master_host)}, or one whose data and \`state/\` are gone: it would found a second,
   empty cluster, which looks healthy and takes machines from the first. Deploy instead, and it joins.
 - Never delete or empty \`data/\` or \`state/\` to fix a node that does not start: \`docker logs\` says what to do, and a
   deploy moves aside what is in the way.

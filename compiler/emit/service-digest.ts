@@ -1,25 +1,25 @@
 import type { ServiceName } from '../contract/cluster-json.ts';
 import { isFeDefault } from '../releases/fe-default.ts';
-import { isOfOthers, isOldScript } from '../rules/without-effect.ts';
-import { identityKeys } from './env-files.ts';
-import { type Env, without } from './env-text.ts';
-import { definitionOf010, fileDigestOf010, LEFT_OUT } from './forms-of-0.1.0.ts';
-import { inForm, linesOf } from './forms-of-0.2.0.ts';
+import { isAppEnvVariable, isUnusedScript } from '../rules/without-effect.ts';
+import { identityEnvKeys } from './env-files.ts';
+import { type EnvValues, withoutEnvKeys } from './env-text.ts';
+import { definitionOf010, EXTRA_CONF_LINES_OF_010, fileDigestOf010 } from './forms-of-0.1.0.ts';
+import { inLayoutOf020, significantLines } from './forms-of-0.2.0.ts';
 import type { MountedFile } from './mounted-file.ts';
 import { isConfFile } from './service-folders.ts';
 import { sha256 } from './sha256.ts';
-import type { Shared } from './shared.ts';
-import { canonical } from './wish.ts';
+import type { RenderCache } from './shared.ts';
+import { canonicalJson } from './wish.ts';
 
 export interface ServiceTexts {
   readonly name: ServiceName;
   /** JSON of the service, with `${NAME}` for the variables of .env. */
   readonly definition: string;
   /** The variables of .env, without the digests. */
-  readonly env: Env;
+  readonly env: EnvValues;
   readonly deploy_dir: string;
   readonly files: readonly MountedFile[];
-  readonly shared: Shared;
+  readonly shared: RenderCache;
 }
 
 const ENV_FILE = /^[^/]+\.env$/;
@@ -31,23 +31,25 @@ const CAPACITY = /,capacity:\d+/g;
  * Returns the digest of a service that is new or has changed. It covers the service's definition as Compose renders it,
  * the files that it mounts, and its env without the identity keys, all of them in the form of release 0.2.0.
  */
-export const serviceDigest = (of: ServiceTexts): string => serviceDigests(of)(addressIn(of));
+export const serviceDigest = (of: ServiceTexts): string => prepareServiceDigest(of)(serviceAddress(of));
 
 /** Returns a service's digest on the machine with this address. The texts of such machines differ in nothing else. */
 export type DigestAt = (address: string) => string;
 
-export const serviceDigests = (of: ServiceTexts): DigestAt =>
-  hashed(of, 'service', any => covered(any, rendered(any), (path, text) => of.shared.fileDigest(path, text)));
+export const prepareServiceDigest = (of: ServiceTexts): DigestAt =>
+  hashPerAddress(of, 'service', any =>
+    digestInput(any, renderDefinition(any), (path, text) => of.shared.fileDigest(path, text)),
+  );
 
 /** The only line in which the files of equal machines differ. */
 const OWN_ADDRESS = /^HOST_IP=([\w.:-]+)$/m;
 
 /** Returns the address of the machine; '' for a service without an env file. */
-export const addressIn = ({ name, files }: ServiceTexts): string =>
+export const serviceAddress = ({ name, files }: ServiceTexts): string =>
   OWN_ADDRESS.exec(files.find(file => file.services.includes(name) && ENV_FILE.test(file.path))?.text ?? '')?.[1] ?? '';
 
 /** Returns the file with HOST_IP set to this address, if it is an env file. */
-export const atAddress = (file: MountedFile, address: string): MountedFile =>
+export const withHostAddress = (file: MountedFile, address: string): MountedFile =>
   ENV_FILE.test(file.path) ? { ...file, text: file.text.replace(OWN_ADDRESS, () => `HOST_IP=${address}`) } : file;
 
 /**
@@ -62,7 +64,7 @@ const ANY_ADDRESS = 'HOST_IP=<any>';
  * @param what part of the cache key; it must cover all inputs of `make` other than `of`
  * @param make must keep the HOST_IP line as it is
  */
-function hashed(of: ServiceTexts, what: string, make: (of: ServiceTexts) => string): DigestAt {
+function hashPerAddress(of: ServiceTexts, what: string, make: (of: ServiceTexts) => string): DigestAt {
   const { name, definition, shared } = of;
   const own = of.files.filter(file => file.services.includes(name));
   const env = own.find(({ path }) => ENV_FILE.test(path));
@@ -80,14 +82,14 @@ function hashed(of: ServiceTexts, what: string, make: (of: ServiceTexts) => stri
 /** Whether release 0.1.0 gave this digest to a service with these settings. */
 export function isDigestOf010(given: string, of: ServiceTexts): boolean {
   const [, address = ''] = OWN_ADDRESS.exec(of.files.find(({ path }) => ENV_FILE.test(path))?.text ?? '') ?? [];
-  const definition = definitionOf010(rendered(of), address);
-  return LEFT_OUT.some(
-    lines => given === sha256(covered(of, definition, (path, text) => fileDigestOf010(path, text, lines))),
+  const definition = definitionOf010(renderDefinition(of), address);
+  return EXTRA_CONF_LINES_OF_010.some(
+    lines => given === sha256(digestInput(of, definition, (path, text) => fileDigestOf010(path, text, lines))),
   );
 }
 
 /** Returns the text that a digest is the hash of. */
-function covered(
+function digestInput(
   { name, files }: ServiceTexts,
   definition: string,
   fileDigest: (path: string, text: string) => string,
@@ -95,14 +97,16 @@ function covered(
   const mounted = files
     .filter(file => file.services.includes(name))
     .map(({ path, text }) =>
-      ENV_FILE.test(path) ? [path, inForm(path, without(text, identityKeys(path)))] : [path, fileDigest(path, text)],
+      ENV_FILE.test(path)
+        ? [path, inLayoutOf020(path, withoutEnvKeys(text, identityEnvKeys(path)))]
+        : [path, fileDigest(path, text)],
     )
     .sort(([a = ''], [b = '']) => (a < b ? -1 : 1));
   return JSON.stringify([definition, mounted]);
 }
 
 /** Fills in the values and makes the folders absolute, as `docker compose config` does: a new deploy_dir counts too. */
-const rendered = ({ definition, env, deploy_dir }: ServiceTexts): string =>
+const renderDefinition = ({ definition, env, deploy_dir }: ServiceTexts): string =>
   definition
     // `$$` is the character itself, so the name behind it is text.
     .replace(/\$\$|\$\{([A-Z0-9_]+)\}/g, (all, name?: string) => (name === undefined ? all : String(env[name])))
@@ -114,22 +118,26 @@ const rendered = ({ definition, env, deploy_dir }: ServiceTexts): string =>
  * no effect.
  * @param release the StarRocks release, which determines the defaults
  */
-export const effectDigests = (of: ServiceTexts, release: string): DigestAt =>
-  hashed(of, `effect on ${release}`, any => effect(any, release));
+export const prepareEffectDigest = (of: ServiceTexts, release: string): DigestAt =>
+  hashPerAddress(of, `effect on ${release}`, any => effectText(any, release));
 
-function effect(of: ServiceTexts, release: string): string {
+function effectText(of: ServiceTexts, release: string): string {
   const mounted = of.files
     .filter(file => file.services.includes(of.name))
     .map(({ path, text }) => {
-      if (ENV_FILE.test(path)) return [path, linesOf(without(text, identityKeys(path)).replace(CAPACITY, '')).sort()];
+      if (ENV_FILE.test(path))
+        return [path, significantLines(withoutEnvKeys(text, identityEnvKeys(path)).replace(CAPACITY, '')).sort()];
       return [path, isConfFile(path) ? effectiveLines(path, text, release) : of.shared.fileDigest(path, text)];
     });
-  const definition = JSON.parse(rendered(of)) as Definition;
-  return canonical([effectOf(definition, JSON.stringify([definition.command, mounted])), mounted.sort()]);
+  const definition = JSON.parse(renderDefinition(of)) as Definition;
+  return canonicalJson([
+    effectiveDefinition(definition, JSON.stringify([definition.command, mounted])),
+    mounted.sort(),
+  ]);
 }
 
 const effectiveLines = (path: string, text: string, release: string): string[] =>
-  linesOf(text)
+  significantLines(text)
     .filter(line => {
       const [, name = '', value = ''] = /^(\w+) = (.*)$/.exec(line) ?? [];
       return path !== 'conf/fe/fe.conf' || isFeDefault(name, value, release) !== true;
@@ -145,15 +153,18 @@ interface Definition {
 }
 
 /** @param named everything that may start a script or read a file of the container */
-function effectOf({ command = [], environment = [], volumes, ...others }: Definition, named: string): object {
+function effectiveDefinition(
+  { command = [], environment = [], volumes, ...others }: Definition,
+  named: string,
+): object {
   const names = command.indexOf('--');
   return {
     ...others,
     command: [...command.slice(0, names + 1).sort(), ...command.slice(names + 1)],
-    environment: environment.filter(variable => !isOfOthers(variable.split('=')[0] ?? '')).sort(),
+    environment: environment.filter(variable => !isAppEnvVariable(variable.split('=')[0] ?? '')).sort(),
     volumes: volumes
-      .filter(one => typeof one === 'string' || !isOldScript(one.target, named))
-      .map(canonical)
+      .filter(one => typeof one === 'string' || !isUnusedScript(one.target, named))
+      .map(canonicalJson)
       .sort(),
   };
 }

@@ -1,81 +1,82 @@
-import type { BeIndex, Folder, ServiceName } from '../contract/cluster-json.ts';
+import type { BeIndex, MountedFolder, ServiceName } from '../contract/cluster-json.ts';
 import type { Be, Host } from '../model/cluster.ts';
 
 /** The folder of StarRocks in its images. */
-export const ROOT = '/opt/starrocks';
+export const STARROCKS_ROOT = '/opt/starrocks';
 
 /** STARROCKS_HOME of a service, in its container. */
-export const homeOf = (kind: 'fe' | 'be'): string => `${ROOT}/${kind}`;
+export const starRocksHome = (kind: 'fe' | 'be'): string => `${STARROCKS_ROOT}/${kind}`;
 
 /** Path in the container of a BE's own folder for spilled data. */
-export const SPILL = `${ROOT}/be/spill`;
+export const BE_SPILL_MOUNT = `${STARROCKS_ROOT}/be/spill`;
 
 /** `starrocks-be`, `starrocks-be-1` …, `starrocks-cn` */
-export const beName = (index: BeIndex): ServiceName =>
+export const beServiceName = (index: BeIndex): ServiceName =>
   index === 'cn' ? 'starrocks-cn' : index === 0 ? 'starrocks-be' : `starrocks-be-${index}`;
 
 /** `be`, `be-1` …, `cn`: the name of a BE's folders under conf/, log/ and data/. */
-export const beFolder = (index: BeIndex): string => beName(index).replace('starrocks-', '');
+export const beFolderName = (index: BeIndex): string => beServiceName(index).replace('starrocks-', '');
 
 /** Tells whether a path in the folder of a host is the conf file of an FE, a BE or a compute node. */
 export const isConfFile = (path: string): boolean => /^conf\/[^/]+\/(fe|be|cn)\.conf$/.test(path);
 
 /** `BE`, `BE_1` …, `CN`: the prefix of a BE's variables in .env. */
-export const bePrefix = (index: BeIndex): string => beFolder(index).toUpperCase().replace('-', '_');
+export const beEnvPrefix = (index: BeIndex): string => beFolderName(index).toUpperCase().replace('-', '_');
 
 /** Path in the container of a BE's n-th storage folder, from 0. */
-export const storageMount = (position: number): string => `${ROOT}/be/storage${position === 0 ? '' : `-${position}`}`;
+export const storageMount = (position: number): string =>
+  `${STARROCKS_ROOT}/be/storage${position === 0 ? '' : `-${position}`}`;
 
 /** Path on the machine of a storage folder, as Compose needs it: relative to the host's folder, or absolute. */
 export const storageSource = (be: Be, position: number): string =>
-  be.storage[position]?.path ?? `./data/${beFolder(be.index)}/storage`;
+  be.storage[position]?.path ?? `./data/${beFolderName(be.index)}/storage`;
 
 /** The copy of state/ is beside the data, so that a node still knows its cluster after the loss of the system disk. */
-export const stateBeside = (data: string): string => `${data}.state`;
+export const stateFolderBeside = (data: string): string => `${data}.state`;
 
 export const stateCopySource = (be: Be): string =>
-  be.storage[0]?.path == null ? `./data/${beFolder(be.index)}/state` : stateBeside(be.storage[0].path);
+  be.storage[0]?.path == null ? `./data/${beFolderName(be.index)}/state` : stateFolderBeside(be.storage[0].path);
 
 /** The folders of an FE on the machine, as Compose needs them. */
-export const feSources = ({
+export const feMountSources = ({
   folders: { fe_meta, fe_log },
 }: Host): Readonly<Record<'meta' | 'state' | 'log', string>> => ({
   meta: fe_meta ?? './data/fe/meta',
-  state: fe_meta === null ? './data/fe/state' : stateBeside(fe_meta),
+  state: fe_meta === null ? './data/fe/state' : stateFolderBeside(fe_meta),
   log: fe_log ?? './log/fe',
 });
 
-export const beLogSource = ({ folders, index }: Be): string => folders.log ?? `./log/${beFolder(index)}`;
+export const beLogSource = ({ folders, index }: Be): string => folders.log ?? `./log/${beFolderName(index)}`;
 
 const onMachine = (host: Host, source: string): string =>
   source.startsWith('./') ? `${host.deploy_dir}/${source.slice(2)}` : source;
 
-export function feFolders(host: Host): Folder[] {
-  const sources = feSources(host);
+export function feMountedFolders(host: Host): MountedFolder[] {
+  const sources = feMountSources(host);
   return [
-    { use: 'meta', host: onMachine(host, sources.meta), container: `${ROOT}/fe/meta` },
-    { use: 'log', host: onMachine(host, sources.log), container: `${ROOT}/fe/log` },
-    { use: 'conf', host: onMachine(host, './conf/fe'), container: `${ROOT}/run/conf/fe` },
-    { use: 'scripts', host: onMachine(host, './run/bin'), container: `${ROOT}/run/bin` },
-    { use: 'state', host: onMachine(host, './state'), container: `${ROOT}/run/state` },
-    { use: 'state-copy', host: onMachine(host, sources.state), container: `${ROOT}/run/state-copy` },
+    { use: 'meta', host: onMachine(host, sources.meta), container: `${STARROCKS_ROOT}/fe/meta` },
+    { use: 'log', host: onMachine(host, sources.log), container: `${STARROCKS_ROOT}/fe/log` },
+    { use: 'conf', host: onMachine(host, './conf/fe'), container: `${STARROCKS_ROOT}/run/conf/fe` },
+    { use: 'scripts', host: onMachine(host, './run/bin'), container: `${STARROCKS_ROOT}/run/bin` },
+    { use: 'state', host: onMachine(host, './state'), container: `${STARROCKS_ROOT}/run/state` },
+    { use: 'state-copy', host: onMachine(host, sources.state), container: `${STARROCKS_ROOT}/run/state-copy` },
   ];
 }
 
-export function beFolders(host: Host, be: Be): Folder[] {
-  const folder = beFolder(be.index);
+export function beMountedFolders(host: Host, be: Be): MountedFolder[] {
+  const folder = beFolderName(be.index);
   return [
     ...be.storage.map(
-      (_, position): Folder => ({
+      (_, position): MountedFolder => ({
         use: 'storage',
         host: onMachine(host, storageSource(be, position)),
         container: storageMount(position),
       }),
     ),
-    { use: 'log', host: onMachine(host, beLogSource(be)), container: `${ROOT}/be/log` },
-    { use: 'conf', host: onMachine(host, `./conf/${folder}`), container: `${ROOT}/run/conf/be` },
-    { use: 'scripts', host: onMachine(host, './run/bin'), container: `${ROOT}/run/bin` },
-    { use: 'state', host: onMachine(host, './state'), container: `${ROOT}/run/state` },
-    { use: 'state-copy', host: onMachine(host, stateCopySource(be)), container: `${ROOT}/run/state-copy` },
+    { use: 'log', host: onMachine(host, beLogSource(be)), container: `${STARROCKS_ROOT}/be/log` },
+    { use: 'conf', host: onMachine(host, `./conf/${folder}`), container: `${STARROCKS_ROOT}/run/conf/be` },
+    { use: 'scripts', host: onMachine(host, './run/bin'), container: `${STARROCKS_ROOT}/run/bin` },
+    { use: 'state', host: onMachine(host, './state'), container: `${STARROCKS_ROOT}/run/state` },
+    { use: 'state-copy', host: onMachine(host, stateCopySource(be)), container: `${STARROCKS_ROOT}/run/state-copy` },
   ];
 }

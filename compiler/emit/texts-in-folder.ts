@@ -1,22 +1,22 @@
 import { parse } from 'yaml';
 import type { CompiledHost, ServiceName } from '../contract/cluster-json.ts';
-import type { Env } from './env-text.ts';
+import type { EnvValues } from './env-text.ts';
 import type { MountedFile } from './mounted-file.ts';
 import type { ServiceTexts } from './service-digest.ts';
-import { definitionOf, type Shared } from './shared.ts';
+import { type RenderCache, serviceDefinitionJson } from './shared.ts';
 
 /**
  * Returns the texts that a service reads, from the folder of its machine.
  * @param files texts by path
  */
-export function textsInFolder(
+export function serviceTextsInFolder(
   host: CompiledHost,
   name: ServiceName,
   files: ReadonlyMap<string, string>,
-  shared: Shared,
+  shared: RenderCache,
 ): ServiceTexts {
   const { services } = parse(files.get('docker-compose.yml') ?? '{}') as { services?: Record<string, object> };
-  const definition = definitionOf(services?.[name] ?? {});
+  const definition = serviceDefinitionJson(services?.[name] ?? {});
   const mounted = host.files.flatMap(({ path, mode, service }): MountedFile[] => {
     // A file without a service is mounted by several services or by none, so look for it in the definition.
     const isMounted = service === name || (service === null && definition.includes(`/${path}`));
@@ -26,7 +26,7 @@ export function textsInFolder(
   return { name, definition, env, deploy_dir: host.deploy_dir, files: mounted, shared };
 }
 
-const envOf = (text: string): Env =>
+const envOf = (text: string): EnvValues =>
   Object.fromEntries(
     text.split('\n').flatMap(line => {
       const [, key, value = ''] = /^(\w+)=(.*)$/.exec(line) ?? [];

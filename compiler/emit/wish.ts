@@ -1,11 +1,11 @@
-import { type Node, plain } from '../source/node.ts';
+import { toPlainData, type YamlNode } from '../source/node.ts';
 import { sha256 } from './sha256.ts';
 
 /** For each address, a hash of what cluster.yaml declares for that machine. digests.txt derives its "wish" from it. */
-export type Wishes = ReadonlyMap<string, string>;
+export type DeclaredDigests = ReadonlyMap<string, string>;
 
 /** Settings of the cluster, and of a machine, that no container of StarRocks reads. */
-const ASIDE = {
+const KEYS_WITHOUT_RESTART = {
   cluster: [
     'hosts',
     'master_host',
@@ -25,14 +25,14 @@ const ASIDE = {
  * Hashes the file in its clean form, without this release's defaults, so that every release of this program gets the
  * same hashes. Comments, blanks and the order of keys do not count.
  */
-export function wishesOf(root: Node): Wishes {
-  const { hosts, ...cluster } = plain(root) as { readonly hosts?: readonly unknown[] };
-  const shared = canonical(without(cluster, ASIDE.cluster));
+export function declaredDigestsOf(root: YamlNode): DeclaredDigests {
+  const { hosts, ...cluster } = toPlainData(root) as { readonly hosts?: readonly unknown[] };
+  const shared = canonicalJson(without(cluster, KEYS_WITHOUT_RESTART.cluster));
   return new Map(
     (Array.isArray(hosts) ? hosts : []).map(entry => {
       const host = typeof entry === 'object' && entry !== null ? entry : { address: entry };
       const address = 'address' in host ? String(host.address) : '';
-      return [address, sha256(`${shared}\n${canonical(without(host, ASIDE.host))}`)];
+      return [address, sha256(`${shared}\n${canonicalJson(without(host, KEYS_WITHOUT_RESTART.host))}`)];
     }),
   );
 }
@@ -41,7 +41,7 @@ const without = (values: object, names: readonly string[]): object =>
   Object.fromEntries(Object.entries(values).filter(([name]) => !names.includes(name)));
 
 /** JSON with sorted keys. */
-export const canonical = (value: unknown): string =>
+export const canonicalJson = (value: unknown): string =>
   JSON.stringify(value, (_, one: unknown) =>
     typeof one === 'object' && one !== null && !Array.isArray(one)
       ? Object.fromEntries(Object.entries(one).sort(([a], [b]) => (a < b ? -1 : 1)))

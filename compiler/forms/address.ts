@@ -1,20 +1,20 @@
-import { isIpv4, isIpv6, isName, parseIpv4, shortIpv6, splitPort } from '../contract/address.ts';
-import { withoutZeros } from '../rules/address-slip.ts';
-import { isAddress } from '../rules/addresses.ts';
-import { definitions, keys } from '../schema/cluster-yaml.ts';
+import { isIpv4, isIpv6, isNameAddress, parseIpv4, shortIpv6, splitPort } from '../contract/address.ts';
+import { stripLeadingZeros } from '../rules/address-slip.ts';
+import { isMachineAddress } from '../rules/addresses.ts';
+import { schemaDefinitions, topLevelSchemas } from '../schema/cluster-yaml.ts';
 
 /**
  * The default ports of all services. `SHOW BACKENDS` and others print them after an address, so they may be dropped.
  */
-const usual: ReadonlySet<number> = new Set([
-  ...Object.values(definitions).flatMap(one =>
+const DEFAULT_SERVICE_PORTS: ReadonlySet<number> = new Set([
+  ...Object.values(schemaDefinitions).flatMap(one =>
     'default' in one && typeof one.default === 'number' ? [one.default] : [],
   ),
-  ...Object.values(keys.monitoring.properties.ports.properties).map(port => port.default),
+  ...Object.values(topLevelSchemas.monitoring.properties.ports.properties).map(port => port.default),
 ]);
 
 /** A machine as `ip address` shows it, or as a URL with a port. */
-const WRITTEN = /^["']*(?:(?<member>[^/]+)\/(?<prefix>\d{1,3})|(?:http:\/\/)?(?<server>[^/]+?)\/?)["',;]*$/;
+const ADDRESS_FORMS = /^["']*(?:(?<member>[^/]+)\/(?<prefix>\d{1,3})|(?:http:\/\/)?(?<server>[^/]+?)\/?)["',;]*$/;
 
 /**
  * Returns the host name or IP address in a text that names one machine. It drops leading zeros, a network prefix,
@@ -22,28 +22,31 @@ const WRITTEN = /^["']*(?:(?<member>[^/]+)\/(?<prefix>\d{1,3})|(?:http:\/\/)?(?<
  * @param ports the ports that may be dropped
  * @returns undefined if the machine is ambiguous, or if the text holds more, such as another port
  */
-export function machineIn(text: string, ports: ReadonlySet<number> = usual): string | undefined {
+export function parseMachineAddress(
+  text: string,
+  ports: ReadonlySet<number> = DEFAULT_SERVICE_PORTS,
+): string | undefined {
   if (isIpv4(text)) return text;
-  const { member, prefix, server = '' } = WRITTEN.exec(text.trim())?.groups ?? {};
+  const { member, prefix, server = '' } = ADDRESS_FORMS.exec(text.trim())?.groups ?? {};
   if (member !== undefined) {
-    const address = ipIn(member);
+    const address = normalizeIp(member);
     return address !== undefined && isInNetwork(address, Number(prefix)) ? address : undefined;
   }
   const { host, port } = splitPort(server);
   if (port !== undefined && !ports.has(Number(port))) return undefined;
-  return ipIn(host) ?? (isName(host) && isAddress(host) ? host : undefined);
+  return normalizeIp(host) ?? (isNameAddress(host) && isMachineAddress(host) ? host : undefined);
 }
 
 /** Like `parseMachineAddress`, but returns undefined for a host name. */
-export function addressIn(text: string): string | undefined {
-  const machine = machineIn(text);
-  return machine === undefined || isName(machine) ? undefined : machine;
+export function parseIpAddress(text: string): string | undefined {
+  const machine = parseMachineAddress(text);
+  return machine === undefined || isNameAddress(machine) ? undefined : machine;
 }
 
-function ipIn(host: string): string | undefined {
+function normalizeIp(host: string): string | undefined {
   const ipv6 = shortIpv6(/^\[.*\]$/.test(host) ? host.slice(1, -1) : host);
-  if (ipv6 !== undefined) return isAddress(ipv6) ? ipv6 : undefined;
-  const address = withoutZeros(host);
+  if (ipv6 !== undefined) return isMachineAddress(ipv6) ? ipv6 : undefined;
+  const address = stripLeadingZeros(host);
   return isIpv4(address) ? address : undefined;
 }
 

@@ -5,16 +5,16 @@
 
 const mebi = 1024;
 /** KiB per unit. Counted in KiB, every realistic size is an exact number. */
-const sizes: Readonly<Record<string, number>> = { K: 1, M: mebi, G: mebi ** 2, T: mebi ** 3 };
+const KIB_PER_UNIT: Readonly<Record<string, number>> = { K: 1, M: mebi, G: mebi ** 2, T: mebi ** 3 };
 
 /**
  * Writes an amount of memory or disk as StarRocks reads it: a whole number of the largest unit that needs no fraction.
  * @param unit `K`, `M`, `G`, `T`, or '' for bytes
  * @param accepts some keys take only some units
  */
-export function sizeText(amount: string, unit: string, accepts: (text: string) => boolean): string | undefined {
-  const kibibytes = Number(amount) * (sizes[unit.charAt(0).toUpperCase()] ?? 1 / 1024);
-  const units = ['T', 'G', 'M'].map(name => ({ name, count: kibibytes / (sizes[name] ?? 1) }));
+export function normalizeSize(amount: string, unit: string, accepts: (text: string) => boolean): string | undefined {
+  const kibibytes = Number(amount) * (KIB_PER_UNIT[unit.charAt(0).toUpperCase()] ?? 1 / 1024);
+  const units = ['T', 'G', 'M'].map(name => ({ name, count: kibibytes / (KIB_PER_UNIT[name] ?? 1) }));
   // The unit that the user chose stays: 1024G is not written as 1T.
   const own = units.filter(({ name }) => name === unit.charAt(0).toUpperCase());
   const whole = [...own, ...units].filter(({ count }) => Number.isInteger(count));
@@ -23,11 +23,11 @@ export function sizeText(amount: string, unit: string, accepts: (text: string) =
 }
 
 /** Returns the bytes of an amount with the unit `K`, `M`, `G` or `T`, or '' for bytes. They may have a fraction. */
-export const bytesOf = (amount: string, unit: string): number =>
-  times(amount, (sizes[unit.charAt(0).toUpperCase()] ?? 1 / 1024) * 1024);
+export const amountInBytes = (amount: string, unit: string): number =>
+  multiplyDecimal(amount, (KIB_PER_UNIT[unit.charAt(0).toUpperCase()] ?? 1 / 1024) * 1024);
 
 /** Multiplies a decimal number without the error of binary fractions, in which 1.1 hours are no whole seconds. */
-function times(amount: string, factor: number): number {
+function multiplyDecimal(amount: string, factor: number): number {
   const [whole = '', fraction = ''] = amount.split('.');
   return (Number(whole + fraction) * factor) / 10 ** fraction.length;
 }
@@ -43,22 +43,22 @@ const durations: readonly (readonly [unit: string, milliseconds: number])[] = [
 ];
 
 /** Makes a pattern case-insensitive without a flag, because patterns in a JSON schema cannot have flags. */
-export const anyCase = (pattern: string): string =>
+export const caseInsensitivePattern = (pattern: string): string =>
   pattern.replaceAll(/[a-z]/gi, letter => `[${letter.toUpperCase()}${letter.toLowerCase()}]`);
 
-const part = `(?:(?:[0-9]+(?:\\.[0-9]+)?|\\.[0-9]+) *(?:${anyCase(durations.map(([unit]) => unit).join('|'))}))`;
+const DURATION_PART = `(?:(?:[0-9]+(?:\\.[0-9]+)?|\\.[0-9]+) *(?:${caseInsensitivePattern(durations.map(([unit]) => unit).join('|'))}))`;
 
 /** `5m`, `1h30m`, `90 seconds`. */
-export const durationPattern = `${part}(?: *${part})*`;
+export const durationPattern = `${DURATION_PART}(?: *${DURATION_PART})*`;
 const duration = new RegExp(`^ *${durationPattern} *$`);
 
 /** Returns the milliseconds of a text such as `5m` or `1h 30min`, or undefined for one without units. */
-export function milliseconds(text: string): number | undefined {
+export function parseDurationMs(text: string): number | undefined {
   if (!duration.test(text)) return undefined;
   const parts = [...text.matchAll(/([\d.]+) *([a-z]+)/gi)];
   return parts.reduce((sum, [, amount = '', unit = '']) => {
     const [, length = 0] = durations.find(([names]) => new RegExp(`^(?:${names})$`, 'i').test(unit)) ?? [];
-    return sum + times(amount, length);
+    return sum + multiplyDecimal(amount, length);
   }, 0);
 }
 
@@ -66,13 +66,16 @@ export function milliseconds(text: string): number | undefined {
  * Writes a duration as a whole number of hours, days, weeks or years.
  * @param accepts some keys take only some units
  */
-export function periodText(text: string, accepts: (text: string) => boolean): string | undefined {
+export function normalizePeriod(text: string, accepts: (text: string) => boolean): string | undefined {
   // Beside days and years, `M` may be a month.
   if (/[\d ]M(?![A-Za-z])/.test(text)) return undefined;
   // The unit that the user chose stays: 7 days are not written as 1w.
   const own = /([hdwy])[a-z]*$/i.exec(text)?.slice(1, 2) ?? [];
   return [...own, 'd', 'h']
-    .map(unit => ({ unit: unit.toLowerCase(), count: (milliseconds(text) ?? 0) / (milliseconds(`1${unit}`) ?? 1) }))
+    .map(unit => ({
+      unit: unit.toLowerCase(),
+      count: (parseDurationMs(text) ?? 0) / (parseDurationMs(`1${unit}`) ?? 1),
+    }))
     .filter(({ count }) => Number.isInteger(count))
     .map(({ unit, count }) => `${count}${unit}`)
     .find(accepts);

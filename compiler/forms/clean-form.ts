@@ -1,18 +1,26 @@
 import { readConfValue } from '../rules/conf-values.ts';
-import { bareHostKey } from '../rules/host-key.ts';
-import { keys } from '../schema/cluster-yaml.ts';
+import { normalizeHostKey } from '../rules/host-key.ts';
+import { topLevelSchemas } from '../schema/cluster-yaml.ts';
 import schema from '../schema/keys.json' with { type: 'json' };
-import { isConfReader, resolve, type SchemaNode, schemaOfKey, typesOf } from '../schema/keys.ts';
-import type { Edit } from '../source/edit.ts';
-import { child, integer, type Node, type ScalarNode, text as textOf, withItems, withValues } from '../source/node.ts';
+import { isConfMappingKind, resolveSchemaRef, type SchemaNode, schemaOfKey, schemaTypes } from '../schema/keys.ts';
+import type { TextEdit } from '../source/edit.ts';
+import {
+  childNode,
+  integerValue,
+  mapEntryValues,
+  mapListItems,
+  type ScalarNode,
+  textValue,
+  type YamlNode,
+} from '../source/node.ts';
 import type { Span } from '../source/span.ts';
-import { addressIn, machineIn } from './address.ts';
-import { type Clean, cleanValue, mayBeEmpty } from './clean-value.ts';
-import { readKind, withoutEdges } from './kinds.ts';
-import { isList, scalarOf, yamlText } from './yaml-text.ts';
+import { parseIpAddress, parseMachineAddress } from './address.ts';
+import { allowsEmptyMapping, type CleanValue, normalizeScalar } from './clean-value.ts';
+import { normalizeKind, trimDelimiters } from './kinds.ts';
+import { isCleanList, parseScalar, toInlineYaml } from './yaml-text.ts';
 
 /** The place of a value that was written in another form, and the clean form in which it was read. */
-export interface Taken {
+export interface NormalizedValue {
   readonly at: Span;
   /** The clean form as YAML, ready to be written into the file. */
   readonly clean: string;
@@ -23,8 +31,8 @@ export interface Taken {
  * @param root the file after `relocateMisplacedKeys`
  * @returns the new tree, which shares its unchanged nodes with `root`, and the replacements in the order of the file
  */
-export function takeForms(root: Node): { root: Node; taken: Taken[] } {
-  const taking = new Taking();
+export function normalizeValues(root: YamlNode): { root: YamlNode; taken: NormalizedValue[] } {
+  const taking = new ValueNormalizer();
   const clean = taking.visit(root, schema);
   return { root: clean, taken: taking.taken() };
 }
@@ -33,7 +41,10 @@ export function takeForms(root: Node): { root: Node; taken: Taken[] } {
  * Adds the replaced characters to the normalized values, except those inside such a value. Both lists must be in the
  * order of the file.
  */
-export function takenIn(values: readonly Taken[], characters: readonly Edit[]): Taken[] {
+export function withCharacterEdits(
+  values: readonly NormalizedValue[],
+  characters: readonly TextEdit[],
+): NormalizedValue[] {
   if (characters.length === 0) return [...values];
   let next = 0;
   const outside = characters.filter(({ from, to }) => {
@@ -45,27 +56,27 @@ export function takenIn(values: readonly Taken[], characters: readonly Edit[]): 
   return all.toSorted((a, b) => a.at.start - b.at.start);
 }
 
-const MOVING: SchemaNode = keys.clients.properties.address;
+const CLIENTS_ADDRESS_SCHEMA: SchemaNode = topLevelSchemas.clients.properties.address;
 
 /** Blanks, quotes and invisible characters. */
 const LEFT_BY_COPY = '(?:[\\t\\r"\'„‚\\p{Zs}\\p{Cf}\\p{Pi}\\p{Pf}])*';
 const PATH = new RegExp(`^${LEFT_BY_COPY}(?:file://)?(/[^\\s/"'][^\\s"']*?)[,;，；]*${LEFT_BY_COPY}$`, 'u');
 
-class Taking {
+class ValueNormalizer {
   /** By offset, so that a value that several hosts share through an alias is listed once. */
-  private readonly forms = new Map<number, Taken>();
+  private readonly forms = new Map<number, NormalizedValue>();
   /** For the value at each offset: whether all its uses got the same clean form. */
-  private readonly readAs = new Map<number, { readonly first: Node; isAgreed: boolean }>();
-  private readonly seen = new Map<Node, Map<SchemaNode, Node>>();
+  private readonly readAs = new Map<number, { readonly first: YamlNode; isAgreed: boolean }>();
+  private readonly seen = new Map<YamlNode, Map<SchemaNode, YamlNode>>();
 
   /** Leaves out a value with an anchor whose uses differ: `30s` is 30 for one key and 30000 for another. */
-  taken(): Taken[] {
+  taken(): NormalizedValue[] {
     const agreed = [...this.forms.values()].filter(({ at }) => this.readAs.get(at.start)?.isAgreed);
     return agreed.toSorted((a, b) => a.at.start - b.at.start);
   }
 
   /** Records one use of a value, and returns `clean`. */
-  private used(node: Node, clean: Node): Node {
+  private used(node: YamlNode, clean: YamlNode): YamlNode {
     if (node.kind !== 'scalar') return clean;
     const before = this.readAs.get(node.at.start);
     if (before === undefined) this.readAs.set(node.at.start, { first: clean, isAgreed: true });
@@ -73,8 +84,8 @@ class Taking {
     return clean;
   }
 
-  visit(node: Node, reference: SchemaNode): Node {
-    const described = resolve(reference);
+  visit(node: YamlNode, reference: SchemaNode): YamlNode {
+    const described = resolveSchemaRef(reference);
     // Thousands of hosts can share one node.
     const before = this.seen.get(node);
     const known = before?.get(described);
@@ -84,46 +95,46 @@ class Taking {
     return clean;
   }
 
-  private read(node: Node, described: SchemaNode): Node {
+  private read(node: YamlNode, described: SchemaNode): YamlNode {
     const { properties, 'x-kind': kind = '' } = described;
-    if (node.kind === 'list') return withItems(node, item => this.visit(item, described.items ?? {}));
+    if (node.kind === 'list') return mapListItems(node, item => this.visit(item, described.items ?? {}));
     if (node.kind === 'map') {
       if (properties === undefined)
-        return withValues(node, (value, name) => this.used(value, this.line(value, name, kind)));
-      const clean = withValues(node, (value, name) => {
+        return mapEntryValues(node, (value, name) => this.used(value, this.line(value, name, kind)));
+      const clean = mapEntryValues(node, (value, name) => {
         const inner = schemaOfKey(described, name);
-        return inner === undefined || inner === MOVING ? value : this.visit(value, inner);
+        return inner === undefined || inner === CLIENTS_ADDRESS_SCHEMA ? value : this.visit(value, inner);
       });
-      if (described !== keys.clients) return clean;
-      return withValues(clean, (value, name) =>
+      if (described !== topLevelSchemas.clients) return clean;
+      return mapEntryValues(clean, (value, name) =>
         name === 'address' ? this.used(value, this.movingAddress(value, clean)) : value,
       );
     }
-    if (node.value === null && mayBeEmpty(described)) return nodeOf({}, node.at);
-    if (kind === 'options') return unfolded(node);
-    if (kind === 'host_key') return { ...node, value: bareHostKey(String(node.value)) };
+    if (node.value === null && allowsEmptyMapping(described)) return nodeOf({}, node.at);
+    if (kind === 'options') return joinLines(node);
+    if (kind === 'host_key') return { ...node, value: normalizeHostKey(String(node.value)) };
     // Keep 13.000 as text: YAML reads it as thirteen, but in many countries it means thirteen thousand.
-    if (typesOf(described).includes('integer') && /^\d+\.\d{3,}$/.test(node.source))
+    if (schemaTypes(described).includes('integer') && /^\d+\.\d{3,}$/.test(node.source))
       return { ...node, value: node.source };
-    const clean = cleanValue(node, described);
+    const clean = normalizeScalar(node, described);
     if (clean !== undefined) return this.take(node, clean);
     // The message must be about the list that is missing, and not about line breaks.
-    return typesOf(described).includes('array') ? unfolded(node) : node;
+    return schemaTypes(described).includes('array') ? joinLines(node) : node;
   }
 
   /** Reads `clients.address`. A port after it may be dropped only if it is one of the proxy's own ports. */
-  private movingAddress(node: Node, clients: Node): Node {
-    const written = textOf(node)?.value;
+  private movingAddress(node: YamlNode, clients: YamlNode): YamlNode {
+    const written = textValue(node)?.value;
     if (node.kind !== 'scalar' || written === undefined) return node;
     const ports = (['port', 'http_port'] as const).map(
-      name => integer(child(clients, name))?.value ?? keys.clients.properties[name].default,
+      name => integerValue(childNode(clients, name))?.value ?? topLevelSchemas.clients.properties[name].default,
     );
-    const address = machineIn(withoutEdges(written), new Set(ports));
+    const address = parseMachineAddress(trimDelimiters(written), new Set(ports));
     return address === undefined ? node : this.take(node, address);
   }
 
   /** Reads a value in a mapping with free keys, such as a line of `fe_conf`. */
-  private line(node: Node, name: string, kind: string): Node {
+  private line(node: YamlNode, name: string, kind: string): YamlNode {
     if (node.kind !== 'scalar' || node.value === null) return node;
     if (kind === 'files') return this.file(node, name);
     const bare = withoutLineEnd(node);
@@ -141,7 +152,7 @@ class Taking {
    * Leaves an embedded file as it is. A path on the machine loses its `file://`, and the quotes and blanks that copying
    * left around it.
    */
-  private file(node: ScalarNode, name: string): Node {
+  private file(node: ScalarNode, name: string): YamlNode {
     // A path with a line end may be the content of a file that lists folders. A keystore or an XML file never has such
     // content, so there it is a path.
     const written = /\.(xml|ya?ml|json|p12|jks|keytab|pem|crt|key|jar)$/.test(name)
@@ -151,27 +162,27 @@ class Taking {
     return path === undefined || path === node.value ? node : this.take(node, path);
   }
 
-  private take(node: ScalarNode, clean: Clean): Node {
+  private take(node: ScalarNode, clean: CleanValue): YamlNode {
     // Do not report blanks around a value, or the line break that ends a folded one, as a change.
     const isSame = typeof node.value === 'string' && node.value.trim() === clean;
     if (!isSame && !this.forms.has(node.at.start))
-      this.forms.set(node.at.start, { at: node.at, clean: yamlText(clean) });
+      this.forms.set(node.at.start, { at: node.at, clean: toInlineYaml(clean) });
     return nodeOf(clean, node.at);
   }
 }
 
-function cleanLine(name: string, text: string, kind: string): Clean | undefined {
-  if (kind === 'variables') return readKind('variable', text);
-  if (kind === 'addresses') return addressIn(withoutEdges(text));
-  const { clean } = isConfReader(kind) ? readConfValue(name, text, kind) : {};
-  return clean === undefined ? undefined : scalarOf(clean);
+function cleanLine(name: string, text: string, kind: string): CleanValue | undefined {
+  if (kind === 'variables') return normalizeKind('variable', text);
+  if (kind === 'addresses') return parseIpAddress(trimDelimiters(text));
+  const { clean } = isConfMappingKind(kind) ? readConfValue(name, text, kind) : {};
+  return clean === undefined ? undefined : parseScalar(clean);
 }
 
 /** Removes the line break that ends a `|` or `>` block. */
 const withoutLineEnd = (node: ScalarNode): ScalarNode =>
   typeof node.value === 'string' && node.value.endsWith('\n') ? { ...node, value: node.value.trimEnd() } : node;
 
-const unfolded = (node: ScalarNode): ScalarNode =>
+const joinLines = (node: ScalarNode): ScalarNode =>
   typeof node.value === 'string' && node.value.includes('\n')
     ? {
         ...node,
@@ -183,9 +194,9 @@ const unfolded = (node: ScalarNode): ScalarNode =>
       }
     : node;
 
-function nodeOf(clean: Clean, at: Span): Node {
+function nodeOf(clean: CleanValue, at: Span): YamlNode {
   if (typeof clean !== 'object') return { kind: 'scalar', at, value: clean, source: String(clean) };
-  if (isList(clean)) return { kind: 'list', at, items: clean.map(item => nodeOf(item, at)) };
+  if (isCleanList(clean)) return { kind: 'list', at, items: clean.map(item => nodeOf(item, at)) };
   const entries = Object.entries(clean).map(([name, value]) => [name, { key: at, value: nodeOf(value, at) }] as const);
   return { kind: 'map', at, entries: new Map(entries) };
 }

@@ -1,16 +1,16 @@
-import { definitions } from '../schema/cluster-yaml.ts';
-import { resolve, type SchemaNode, schemaOfKey, typesOf } from '../schema/keys.ts';
+import { schemaDefinitions } from '../schema/cluster-yaml.ts';
+import { resolveSchemaRef, type SchemaNode, schemaOfKey, schemaTypes } from '../schema/keys.ts';
 import type { ScalarNode } from '../source/node.ts';
 import { FILE_START } from '../source/span.ts';
-import { readKind, withoutEdges } from './kinds.ts';
+import { normalizeKind, trimDelimiters } from './kinds.ts';
 
 /** A value of cluster.yaml as plain data. */
-export type Clean = string | number | boolean | readonly Clean[] | { readonly [key: string]: Clean };
+export type CleanValue = string | number | boolean | readonly CleanValue[] | { readonly [key: string]: CleanValue };
 
 /** Tells whether the schema takes a single value as it is. */
-export function isClean(value: unknown, reference: SchemaNode): boolean {
-  const schema = resolve(reference);
-  const types = typesOf(schema);
+export function isCleanValue(value: unknown, reference: SchemaNode): boolean {
+  const schema = resolveSchemaRef(reference);
+  const types = schemaTypes(schema);
   if (typeof value === 'boolean') return types.includes('boolean');
   if (typeof value === 'number') {
     const fits = types.includes('number') || (types.includes('integer') && Number.isInteger(value));
@@ -28,35 +28,35 @@ function patternFor(pattern: string): RegExp {
 }
 
 /** Words that mean "none", as alternatives of a pattern. The last alternative matches the empty text. */
-export const NOTHING = 'none|null|nil|no|off|false|-|n/a|';
-const nothing = new RegExp(`^(${NOTHING})$`, 'i');
+export const NONE_WORDS = 'none|null|nil|no|off|false|-|n/a|';
+const nothing = new RegExp(`^(${NONE_WORDS})$`, 'i');
 
 /** Whether the text means "none". In place of a mapping, such a word must not be taken for a server or a folder. */
-export const isNothing = (text: string): boolean => nothing.test(text.trim().replace(/[,;]$/, ''));
+export const isNoneWord = (text: string): boolean => nothing.test(text.trim().replace(/[,;]$/, ''));
 
 /**
  * Reads a single value as the schema wants it.
  * @returns the clean form, or undefined if the value has it already, or if its meaning is not clear
  */
-export function cleanValue(node: ScalarNode, reference: SchemaNode): Clean | undefined {
+export function normalizeScalar(node: ScalarNode, reference: SchemaNode): CleanValue | undefined {
   if (node.value === null) return undefined;
-  const schema = resolve(reference);
-  const types = typesOf(schema);
+  const schema = resolveSchemaRef(reference);
+  const types = schemaTypes(schema);
   const text = typeof node.value === 'string' ? node.value : node.source;
   const single = singleValue(node.value, text, schema);
   if (single !== undefined) return single === node.value ? undefined : single;
-  if (types.includes('array')) return listIn(text, resolve(schema.items ?? {}));
+  if (types.includes('array')) return listIn(text, resolveSchemaRef(schema.items ?? {}));
   return types.includes('object') ? mappingIn(text, schema) : undefined;
 }
 
 /** Tells whether a key without a value is an empty mapping, as `fe_conf:` is after its last line was deleted. */
-export const mayBeEmpty = (schema: SchemaNode): boolean =>
+export const allowsEmptyMapping = (schema: SchemaNode): boolean =>
   schema.type === 'object' && JSON.stringify(schema.default) === '{}';
 
 /** Reads a text of another file as the value of a key. Returns undefined if the key does not take it. */
-export function textAs(text: string, reference: SchemaNode): Clean | undefined {
+export function parseAsSchemaValue(text: string, reference: SchemaNode): CleanValue | undefined {
   const node: ScalarNode = { kind: 'scalar', at: FILE_START, value: text, source: text };
-  return cleanValue(node, reference) ?? (isClean(text, reference) ? text : undefined);
+  return normalizeScalar(node, reference) ?? (isCleanValue(text, reference) ? text : undefined);
 }
 
 /** Returns the kind of value (`x-kind`) that reads a numeric key. */
@@ -68,49 +68,49 @@ const looselyDescribed: ReadonlySet<string> = new Set(['image', 'location', 'ser
 
 const numeric: ReadonlySet<string> = new Set(['size', 'memory', 'share', 'cpuset', 'owner']);
 
-function singleValue(value: string | number | boolean, text: string, schema: SchemaNode): Clean | undefined {
+function singleValue(value: string | number | boolean, text: string, schema: SchemaNode): CleanValue | undefined {
   const { 'x-kind': kind = '' } = schema;
-  const types = typesOf(schema);
-  const accepts = (clean: string): boolean => isClean(clean, schema);
+  const types = schemaTypes(schema);
+  const accepts = (clean: string): boolean => isCleanValue(clean, schema);
   // The schema has no pattern for addresses: their rule says more about what is wrong.
-  if (kind === 'address') return typeof value === 'string' ? (readKind(kind, text) ?? value) : undefined;
-  if (isClean(value, schema) && !looselyDescribed.has(kind)) return value;
+  if (kind === 'address') return typeof value === 'string' ? (normalizeKind(kind, text) ?? value) : undefined;
+  if (isCleanValue(value, schema) && !looselyDescribed.has(kind)) return value;
   if (types.includes('boolean')) {
-    const truth = readKind('truth', text);
+    const truth = normalizeKind('truth', text);
     if (truth !== undefined) return types.includes('object') && truth === 'false' ? 'none' : truth === 'true';
   }
   if (types.includes('integer') || types.includes('number')) {
-    const isNumber = (clean: string): boolean => isClean(Number(clean), schema);
-    const read = readKind(kindOfNumber(schema), text, isNumber);
+    const isNumber = (clean: string): boolean => isCleanValue(Number(clean), schema);
+    const read = normalizeKind(kindOfNumber(schema), text, isNumber);
     return read === undefined ? undefined : Number(read);
   }
   if (schema.enum !== undefined) return wordIn(text, schema);
-  if (schema.pattern === '^none$') return isNothing(text) || text === '0' ? 'none' : undefined;
+  if (schema.pattern === '^none$') return isNoneWord(text) || text === '0' ? 'none' : undefined;
   // Do not turn a boolean or a number into text, except for kinds that can look like a number, such as a size.
   if (typeof value === 'boolean' || (typeof value === 'number' && !numeric.has(kind))) return undefined;
-  const read = readKind(kind, text, accepts);
+  const read = normalizeKind(kind, text, accepts);
   if (read !== undefined) return read;
-  const bare = withoutEdges(text, kind);
+  const bare = trimDelimiters(text, kind);
   return types.includes('string') && !types.includes('object') && schema.pattern !== undefined && accepts(bare)
     ? bare
     : undefined;
 }
 
 /** Words for `fe: follower`, as alternatives of a pattern. */
-export const FOLLOWER = 'yes|on|true|fe|frontend|voter';
+export const FOLLOWER_WORDS = 'yes|on|true|fe|frontend|voter';
 
 function wordIn(text: string, schema: SchemaNode): string | undefined {
-  const word = withoutEdges(text).toLowerCase();
+  const word = trimDelimiters(text).toLowerCase();
   const same = schema.enum?.find(one => one.toLowerCase() === word);
-  if (same !== undefined || schema !== definitions.fe) return same;
-  if (isNothing(word) || word === '0') return 'none';
-  return word === '1' || FOLLOWER.split('|').includes(word) ? 'follower' : undefined;
+  if (same !== undefined || schema !== schemaDefinitions.fe) return same;
+  if (isNoneWord(word) || word === '0') return 'none';
+  return word === '1' || FOLLOWER_WORDS.split('|').includes(word) ? 'follower' : undefined;
 }
 
 /** Reads a list from one text, whose entries have blanks, commas or semicolons between them. */
-function listIn(text: string, item: SchemaNode): Clean | undefined {
+function listIn(text: string, item: SchemaNode): CleanValue | undefined {
   // Refuse a text with a comment, which in a block scalar would become part of the list.
-  if (isNothing(text) || /(^|\s)#/.test(text)) return undefined;
+  if (isNoneWord(text) || /(^|\s)#/.test(text)) return undefined;
   // StarRocks writes `/disk1,medium:SSD;/disk2`.
   const parts = text
     .replaceAll(/,\s*(medium|capacity)\s*:\s*/gi, (_, key: string) => `,${key.toLowerCase()}:`)
@@ -120,43 +120,43 @@ function listIn(text: string, item: SchemaNode): Clean | undefined {
   return found.length === 0 || found.includes(undefined) ? undefined : found.filter(one => one !== undefined);
 }
 
-function entryIn(part: string, item: SchemaNode): Clean | undefined {
-  const single = typesOf(item).includes('string') ? singleValue(part, part, item) : undefined;
-  return single ?? (typesOf(item).includes('string') ? undefined : mappingIn(part, item));
+function entryIn(part: string, item: SchemaNode): CleanValue | undefined {
+  const single = schemaTypes(item).includes('string') ? singleValue(part, part, item) : undefined;
+  return single ?? (schemaTypes(item).includes('string') ? undefined : mappingIn(part, item));
 }
 
 /** Expands the short form of a mapping, such as `bastion: jump.internal` or `be: 2`. */
-function mappingIn(text: string, schema: SchemaNode): Clean | undefined {
+function mappingIn(text: string, schema: SchemaNode): CleanValue | undefined {
   const { properties = {}, required = [] } = schema;
   const { count } = properties;
   if (count !== undefined) return countIn(text, count);
   const [key = '', ...others] = required;
   const inner = properties[key];
-  if (inner === undefined || others.length > 0 || key === 'address' || isNothing(text)) return undefined;
-  if (schema === definitions.storage.items) return folderIn(text, schema);
-  const described = resolve(inner);
+  if (inner === undefined || others.length > 0 || key === 'address' || isNoneWord(text)) return undefined;
+  if (schema === schemaDefinitions.storage.items) return folderIn(text, schema);
+  const described = resolveSchemaRef(inner);
   const value = singleValue(text, text, described);
-  return value === undefined || !isClean(value, described) || /^(yes|true|on|\d+)$/i.test(text.trim())
+  return value === undefined || !isCleanValue(value, described) || /^(yes|true|on|\d+)$/i.test(text.trim())
     ? undefined
     : { [key]: value };
 }
 
-function countIn(text: string, schema: SchemaNode): Clean | undefined {
+function countIn(text: string, schema: SchemaNode): CleanValue | undefined {
   if (/^(yes|true|on)$/i.test(text.trim())) return {};
-  const count = Number(readKind('whole', text));
-  return isClean(count, schema) ? { count } : undefined;
+  const count = Number(normalizeKind('whole', text));
+  return isCleanValue(count, schema) ? { count } : undefined;
 }
 
 /** Reads a data folder as `storage_root_path` of a BE has it: `/disk1,medium:SSD`. */
-function folderIn(text: string, folder: SchemaNode): Clean | undefined {
+function folderIn(text: string, folder: SchemaNode): CleanValue | undefined {
   const [path = '', ...settings] = text.split(',').map(part => part.trim());
   const entries = [['path', path], ...settings.map(setting => setting.split(/\s*:\s*/))];
   if (entries.some(entry => entry.length > 2) || new Set(entries.map(([key]) => key)).size < entries.length)
     return undefined;
-  const read = entries.map(([key = '', value = '']): [string, Clean | undefined] => {
+  const read = entries.map(([key = '', value = '']): [string, CleanValue | undefined] => {
     const schema = schemaOfKey(folder, key);
-    return [key, schema === undefined ? undefined : singleValue(value, value, resolve(schema))];
+    return [key, schema === undefined ? undefined : singleValue(value, value, resolveSchemaRef(schema))];
   });
-  const known = read.flatMap(([key, value]): [string, Clean][] => (value === undefined ? [] : [[key, value]]));
+  const known = read.flatMap(([key, value]): [string, CleanValue][] => (value === undefined ? [] : [[key, value]]));
   return known.length === read.length ? Object.fromEntries(known) : undefined;
 }

@@ -1,8 +1,8 @@
 import { renamedKeys } from '../rules/renamed-keys.ts';
-import { isConfReader, type SchemaNode, typesOf } from '../schema/keys.ts';
-import { anyCase } from './amounts.ts';
-import { FOLLOWER, kindOfNumber, mayBeEmpty, NOTHING } from './clean-value.ts';
-import { patternOf, withEdges } from './kinds.ts';
+import { isConfMappingKind, type SchemaNode, schemaTypes } from '../schema/keys.ts';
+import { caseInsensitivePattern } from './amounts.ts';
+import { allowsEmptyMapping, FOLLOWER_WORDS, kindOfNumber, NONE_WORDS } from './clean-value.ts';
+import { patternOfKind, patternWithDelimiters } from './kinds.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -13,7 +13,7 @@ interface KeysSchema extends SchemaNode {
 }
 
 /** Keywords of the schema that describe a key to people, and do not restrict its value. */
-const told: ReadonlySet<string> = new Set([
+const DESCRIPTIVE_KEYWORDS: ReadonlySet<string> = new Set([
   'description',
   'default',
   'x-default',
@@ -41,11 +41,11 @@ function withForms(node: SchemaNode): Json {
     ...(properties === undefined ? {} : { properties: withFormerNames(properties) }),
     ...(items === undefined ? {} : { items: withForms(items) }),
   };
-  if (mayBeEmpty(node)) return { ...rest, ...inner, ...emptyOrPasted(node) };
+  if (allowsEmptyMapping(node)) return { ...rest, ...inner, ...emptyOrPasted(node) };
   const forms = formsOf(node);
   if (forms.length === 0) return { ...rest, ...inner };
-  const about = Object.entries(rest).filter(([key]) => told.has(key));
-  const value = Object.entries(rest).filter(([key]) => !told.has(key));
+  const about = Object.entries(rest).filter(([key]) => DESCRIPTIVE_KEYWORDS.has(key));
+  const value = Object.entries(rest).filter(([key]) => !DESCRIPTIVE_KEYWORDS.has(key));
   return { ...Object.fromEntries(about), anyOf: [{ ...Object.fromEntries(value), ...inner }, ...forms] };
 }
 
@@ -58,45 +58,49 @@ function withFormerNames(properties: Readonly<Record<string, SchemaNode>>): Json
 }
 
 /** The schema of a string. Any text with a non-ASCII character passes, because the compiler replaces look-alikes. */
-const text = (pattern?: string): Json => ({
+const stringSchema = (pattern?: string): Json => ({
   type: 'string',
   ...(pattern === undefined ? {} : { pattern: `${pattern}|[^ -~]` }),
 });
 
 /** Allows a key such as `fe_conf:` alone, or above the lines of a pasted file. */
 const emptyOrPasted = ({ 'x-kind': kind = '' }: SchemaNode): Json =>
-  isConfReader(kind) || kind === 'environment'
+  isConfMappingKind(kind) || kind === 'environment'
     ? { type: ['object', 'null', 'string'], pattern: '^$|[=:]' }
     : { type: ['object', 'null'] };
 
 /** Returns a schema for each further form of a value. */
 function formsOf(node: SchemaNode): Json[] {
   const { 'x-kind': kind = '' } = node;
-  const types = typesOf(node);
+  const types = schemaTypes(node);
   const isSingle = !types.includes('object') && !types.includes('array');
-  const truth = types.includes('boolean') ? [text(patternOf('truth')), { type: 'integer', enum: [0, 1] }] : [];
+  const truth = types.includes('boolean')
+    ? [stringSchema(patternOfKind('truth')), { type: 'integer', enum: [0, 1] }]
+    : [];
   if (node.enum !== undefined)
     return [
-      text(withEdges(anyCase([...node.enum, FOLLOWER, '0|1', NOTHING].join('|')))),
+      stringSchema(
+        patternWithDelimiters(caseInsensitivePattern([...node.enum, FOLLOWER_WORDS, '0|1', NONE_WORDS].join('|'))),
+      ),
       { type: ['boolean', 'integer'] },
     ];
-  if (types.includes('integer') || types.includes('number')) return [text(patternOf(kindOfNumber(node)))];
+  if (types.includes('integer') || types.includes('number')) return [stringSchema(patternOfKind(kindOfNumber(node)))];
   if (isSingle && node.pattern !== undefined) {
     const numbers = kind === 'share' ? [{ type: 'number', exclusiveMinimum: 0, exclusiveMaximum: 1 }] : [];
     const bytes = ['share', 'size', 'memory'].includes(kind) ? [{ type: 'integer', minimum: 1_000_000 }] : [];
     const counted = kind === 'cpuset' || kind === 'owner' ? [{ type: 'integer' }] : [];
     // Every text may have blanks around it, or run over several lines.
-    const form = patternOf(kind) ?? withEdges(node.pattern.replace(/^\^|\$$/g, ''));
-    return [...truth, text(kind === 'host_key' ? undefined : form), ...numbers, ...bytes, ...counted];
+    const form = patternOfKind(kind) ?? patternWithDelimiters(node.pattern.replace(/^\^|\$$/g, ''));
+    return [...truth, stringSchema(kind === 'host_key' ? undefined : form), ...numbers, ...bytes, ...counted];
   }
   // A list may be written as one text, and a mapping as the value of its only required key.
-  if (types.includes('array')) return [text()];
+  if (types.includes('array')) return [stringSchema()];
   if (
     types.includes('object') &&
     node.properties !== undefined &&
     !types.includes('string') &&
     node.required?.length === 1
   )
-    return [text()];
-  return node.pattern === '^none$' ? [text(), { type: ['boolean', 'integer'] }] : truth;
+    return [stringSchema()];
+  return node.pattern === '^none$' ? [stringSchema(), { type: ['boolean', 'integer'] }] : truth;
 }

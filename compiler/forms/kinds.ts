@@ -1,28 +1,38 @@
-import { VARIABLE } from '../rules/secret-conf.ts';
-import { addressIn, machineIn } from './address.ts';
-import { anyCase, bytesOf, durationPattern, milliseconds, periodText, sizeText } from './amounts.ts';
+import { ENV_NAME_PATTERN } from '../rules/secret-conf.ts';
+import { parseIpAddress, parseMachineAddress } from './address.ts';
+import {
+  amountInBytes,
+  caseInsensitivePattern,
+  durationPattern,
+  normalizePeriod,
+  normalizeSize,
+  parseDurationMs,
+} from './amounts.ts';
 
-type Read = (groups: readonly string[], accepts: (text: string) => boolean) => string | undefined;
+type FormReader = (groups: readonly string[], accepts: (text: string) => boolean) => string | undefined;
 
 /** A pattern that matches the whole text, which editors use too, and the function that returns its clean form. */
-type Form = readonly [pattern: string, read: Read];
+type Form = readonly [pattern: string, read: FormReader];
 
 const number = '([0-9]+(?:\\.[0-9]+)?)';
 
 /** An amount and its unit. */
 const withUnit = [
   `${number} *([KMGTkmgt])[Ii]?[Bb]?`,
-  `${number} *(${anyCase('kilo|mega|giga|tera|kibi|mebi|gibi|tebi')})${anyCase('bytes?')}`,
+  `${number} *(${caseInsensitivePattern('kilo|mega|giga|tera|kibi|mebi|gibi|tebi')})${caseInsensitivePattern('bytes?')}`,
 ];
 
 const sizeWithUnit = withUnit.map(
-  (pattern): Form => [pattern, ([amount = '', unit = ''], accepts) => sizeText(amount, unit, accepts)],
+  (pattern): Form => [pattern, ([amount = '', unit = ''], accepts) => normalizeSize(amount, unit, accepts)],
 );
 
 /** A number without a unit counts as bytes only from seven digits on. With fewer, the unit is ambiguous. */
 const inBytes = '([0-9]{7,16}) *[Bb]?';
 
-const size: readonly Form[] = [...sizeWithUnit, [inBytes, ([amount = ''], accepts) => sizeText(amount, '', accepts)]];
+const size: readonly Form[] = [
+  ...sizeWithUnit,
+  [inBytes, ([amount = ''], accepts) => normalizeSize(amount, '', accepts)],
+];
 
 /**
  * Whether a bare number may be the KiB that `free` prints. Taken as bytes, such a number is below 3 GiB for machines of
@@ -48,57 +58,61 @@ const whole: readonly Form[] = [
 
 const kinds = {
   truth: [
-    [anyCase('(yes|on|y|true|enabled?|1)'), () => 'true'],
-    [anyCase('(no|off|n|false|disabled?|0)'), () => 'false'],
+    [caseInsensitivePattern('(yes|on|y|true|enabled?|1)'), () => 'true'],
+    [caseInsensitivePattern('(no|off|n|false|disabled?|0)'), () => 'false'],
   ],
   whole,
-  limit: [...whole, [anyCase('unlimited|infinity'), () => '-1']],
+  limit: [...whole, [caseInsensitivePattern('unlimited|infinity'), () => '-1']],
   seconds: [
     ...whole,
     [
       `(${durationPattern})`,
       ([text = '']) => {
-        const seconds = (milliseconds(text) ?? 0) / 1000;
+        const seconds = (parseDurationMs(text) ?? 0) / 1000;
         return Number.isInteger(seconds) ? String(seconds) : undefined;
       },
     ],
   ],
   period: [
-    [`(${durationPattern})`, ([text = ''], accepts) => periodText(text, accepts)],
-    [`@?(${anyCase(Object.keys(PERIODS).join('|'))})`, ([word = '']) => PERIODS[word.toLowerCase()]],
+    [`(${durationPattern})`, ([text = ''], accepts) => normalizePeriod(text, accepts)],
+    [`@?(${caseInsensitivePattern(Object.keys(PERIODS).join('|'))})`, ([word = '']) => PERIODS[word.toLowerCase()]],
   ],
   size,
   /** The memory of a whole machine. */
   memory: [
     ...sizeWithUnit,
-    [inBytes, ([count = ''], accepts) => (mayBeKibibytes(Number(count)) ? undefined : sizeText(count, '', accepts))],
+    [
+      inBytes,
+      ([count = ''], accepts) => (mayBeKibibytes(Number(count)) ? undefined : normalizeSize(count, '', accepts)),
+    ],
   ],
   /** An amount to the byte. */
   bytes: [...withUnit, '([0-9]+) *[Bb]'].map(
     (pattern): Form => [
       pattern,
-      ([amount = '', unit = '']) => (Number.isInteger(bytesOf(amount, unit)) ? `${bytesOf(amount, unit)}` : undefined),
+      ([amount = '', unit = '']) =>
+        Number.isInteger(amountInBytes(amount, unit)) ? `${amountInBytes(amount, unit)}` : undefined,
     ],
   ),
   cpus: [
-    [`\\+?([0-9]*\\.?[0-9]+)(?: *${anyCase('(?:v?cpus?|cores?)')})?`, ([count]) => count],
+    [`\\+?([0-9]*\\.?[0-9]+)(?: *${caseInsensitivePattern('(?:v?cpus?|cores?)')})?`, ([count]) => count],
     // Thousandths, as Kubernetes counts.
     ['([0-9]+)m', ([count]) => String(Number(count) / 1000)],
   ],
   share: [
-    [`([0-9]+)(?:\\.0+)? *(?:%|${anyCase('percent')})`, ([percent = '']) => `${Number(percent)}%`],
+    [`([0-9]+)(?:\\.0+)? *(?:%|${caseInsensitivePattern('percent')})`, ([percent = '']) => `${Number(percent)}%`],
     ['(0?\\.[0-9]{1,2}0*)', ([share = '']) => `${Math.round(Number(share) * 100)}%`],
     ...size,
   ],
   path: [['(?:file://)?(/.*)', ([path = '']) => path]],
   variable: [
-    [`\\$?(${VARIABLE})`, ([name = '']) => name],
-    [`\\$\\{(${VARIABLE})\\}`, ([name = '']) => name],
-    [`\\$\\{\\{ *(?:secrets|vars|env)\\.(${VARIABLE}) *\\}\\}`, ([name = '']) => name],
+    [`\\$?(${ENV_NAME_PATTERN})`, ([name = '']) => name],
+    [`\\$\\{(${ENV_NAME_PATTERN})\\}`, ([name = '']) => name],
+    [`\\$\\{\\{ *(?:secrets|vars|env)\\.(${ENV_NAME_PATTERN}) *\\}\\}`, ([name = '']) => name],
   ],
   version: [
     [
-      `(?:${anyCase('starrocks')}[ -]?)?[Vv]?([0-9]+)\\.([0-9]+)\\.([0-9]+)(?:-?${anyCase('rc')}([0-9]+))?`,
+      `(?:${caseInsensitivePattern('starrocks')}[ -]?)?[Vv]?([0-9]+)\\.([0-9]+)\\.([0-9]+)(?:-?${caseInsensitivePattern('rc')}([0-9]+))?`,
       ([major, minor, patch, candidate]) =>
         `${Number(major)}.${Number(minor)}.${Number(patch)}${candidate === undefined ? '' : `-rc${candidate}`}`,
     ],
@@ -137,9 +151,9 @@ const kinds = {
   ],
   server: [
     ['\\[([0-9A-Fa-f:.]+)\\]', ([host]) => host],
-    ['(?:ssh://)?([A-Za-z0-9_.:-]+?)[./]?', ([host = '']) => (/^[\d.]+$/.test(host) ? addressIn(host) : host)],
+    ['(?:ssh://)?([A-Za-z0-9_.:-]+?)[./]?', ([host = '']) => (/^[\d.]+$/.test(host) ? parseIpAddress(host) : host)],
   ],
-  address: [['(.*)', ([text = '']) => machineIn(text)]],
+  address: [['(.*)', ([text = '']) => parseMachineAddress(text)]],
   /** CPUs or NUMA nodes, as Docker takes them. */
   cpuset: [listOf('[0-9]+(?: *- *[0-9]+)?', / *([,-]) */g)],
   servers: [listOf('[A-Za-z0-9_.:-]+', / *(,) */g)],
@@ -158,37 +172,37 @@ const kinds = {
 const plainNumber = (digits: string): string => digits.replaceAll(/[_,]/g, '').replace(/^0+(?=\d)/, '');
 
 const forms: ReadonlyMap<string, readonly Form[]> = new Map(Object.entries(kinds));
-const compiled = new Map<string, RegExp>();
+const formRegExps = new Map<string, RegExp>();
 
 /**
  * Patterns for the quotes, commas and blanks that a value copied from another format has around it. A variable name may
  * have only blanks: with the others, the text may be the secret itself.
  */
-const edges = (kind: string): readonly [before: string, behind: string] =>
+const delimiterPatterns = (kind: string): readonly [before: string, behind: string] =>
   kind === 'variable' ? ['\\s*', '\\s*'] : ['[\\s"\']*', '[\\s"\',;]*'];
 
 /** Removes the quotes, commas and blanks around a value that was copied from another format. */
-export const withoutEdges = (text: string, kind = ''): string =>
+export const trimDelimiters = (text: string, kind = ''): string =>
   kind === 'variable' ? text.trim() : text.replaceAll(/^[\s"']+|[\s"',;]+$/g, '');
 
 /** No value is longer, and a pattern takes long for a megabyte of blanks. */
-const longest = 1000;
+const MAX_VALUE_LENGTH = 1000;
 
 /**
  * Reads a text that a person wrote for a value of this kind.
  * @param accepts tells whether the key takes a clean form
  * @returns the clean form, or undefined if the text is not clear
  */
-export function readKind(
+export function normalizeKind(
   kind: string,
   text: string,
   accepts: (text: string) => boolean = () => true,
 ): string | undefined {
-  if (text.length > longest) return undefined;
-  const bare = withoutEdges(text, kind);
+  if (text.length > MAX_VALUE_LENGTH) return undefined;
+  const bare = trimDelimiters(text, kind);
   for (const [pattern, read] of forms.get(kind) ?? []) {
-    const form = compiled.get(pattern) ?? new RegExp(`^${pattern}$`);
-    compiled.set(pattern, form);
+    const form = formRegExps.get(pattern) ?? new RegExp(`^${pattern}$`);
+    formRegExps.set(pattern, form);
     const match = form.exec(bare);
     const clean = match === null ? undefined : read(match.slice(1), accepts);
     if (clean !== undefined && accepts(clean)) return clean;
@@ -196,11 +210,12 @@ export function readKind(
   return undefined;
 }
 
-/** Returns a pattern for all texts that `readKind` may take, or undefined for a kind that takes any. */
-export const patternOf = (kind: string): string | undefined => {
+/** Returns a pattern for all texts that `normalizeKind` may take, or undefined for a kind that takes any. */
+export const patternOfKind = (kind: string): string | undefined => {
   const all = forms.get(kind)?.map(([pattern]) => pattern);
-  return all === undefined ? undefined : withEdges(all.join('|'), kind);
+  return all === undefined ? undefined : patternWithDelimiters(all.join('|'), kind);
 };
 
 /** Anchors a pattern, and allows the characters around it that `trimDelimiters` removes. */
-export const withEdges = (pattern: string, kind = ''): string => `^${edges(kind).join(`(?:${pattern})`)}$`;
+export const patternWithDelimiters = (pattern: string, kind = ''): string =>
+  `^${delimiterPatterns(kind).join(`(?:${pattern})`)}$`;

@@ -1,21 +1,21 @@
-import { severalAddresses } from '../rules/address-slip.ts';
-import type { Edit } from '../source/edit.ts';
-import { child, items, type Node, text as textOf } from '../source/node.ts';
-import { parse } from '../source/parse.ts';
+import { expandAddressRange } from '../rules/address-slip.ts';
+import type { TextEdit } from '../source/edit.ts';
+import { childNode, listItems, textValue, type YamlNode } from '../source/node.ts';
+import { parseClusterYaml } from '../source/parse.ts';
 
 /** Finds the edits that give each machine of a range an entry of its own, with all keys that the range has. */
-export function machineEdits(text: string): Edit[] {
-  const root = parse(text).root ?? undefined;
+export function expandHostRanges(text: string): TextEdit[] {
+  const root = parseClusterYaml(text).root ?? undefined;
   // A set, because an alias can make `clients.hosts` the same list as `hosts`.
-  const lists = new Set([child(root, 'hosts'), child(child(root, 'clients'), 'hosts')]);
+  const lists = new Set([childNode(root, 'hosts'), childNode(childNode(root, 'clients'), 'hosts')]);
   return [...lists].flatMap(list =>
-    list === undefined ? [] : [...new Set(items(list))].flatMap(entry => entryEdits(text, list, entry)),
+    list === undefined ? [] : [...new Set(listItems(list))].flatMap(entry => expandRangeEntry(text, list, entry)),
   );
 }
 
-function entryEdits(text: string, list: Node, entry: Node): Edit[] {
-  const address = textOf(entry) ?? textOf(child(entry, 'address'));
-  const several = address && severalAddresses(address.value);
+function expandRangeEntry(text: string, list: YamlNode, entry: YamlNode): TextEdit[] {
+  const address = textValue(entry) ?? textValue(childNode(entry, 'address'));
+  const several = address && expandAddressRange(address.value);
   if (address === undefined || several === undefined) return [];
   const { start } = entry.at;
   // Skip a range with an anchor: afterwards, its aliases would refer to only one of the machines.

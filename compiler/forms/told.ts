@@ -1,13 +1,13 @@
 import { maskSecrets } from '../diagnostics/masked-line.ts';
-import { visible } from '../diagnostics/visible.ts';
-import { isNameOfVariable } from '../rules/conf-secrets.ts';
-import { nameCharacter } from '../source/character-name.ts';
-import { lineAt, type Span } from '../source/span.ts';
-import type { Taken } from './clean-form.ts';
+import { replaceControlCharacters } from '../diagnostics/visible.ts';
+import { isSafeVariableName } from '../rules/conf-secrets.ts';
+import { describeCharacter } from '../source/character-name.ts';
+import { lineNumberAt, type Span } from '../source/span.ts';
+import type { NormalizedValue } from './clean-form.ts';
 
 const COLUMNS = 80;
 
-const oneLine = (text: string): string => visible(text.trim().replaceAll(/\s+/g, ' '));
+const oneLine = (text: string): string => replaceControlCharacters(text.trim().replaceAll(/\s+/g, ' '));
 
 const named = (text: string): string => (text === '' ? 'nothing' : text.trim() === '' ? 'a blank' : oneLine(text));
 
@@ -17,18 +17,18 @@ const named = (text: string): string => (text === '' ? 'nothing' : text.trim() =
  * @param text the whole file
  * @param width the characters that both may have together
  */
-export function bothForms(
+export function writtenAndCleanForm(
   text: string,
-  { at, clean }: Taken,
+  { at, clean }: NormalizedValue,
   width: number,
 ): readonly [written: string, clean: string] {
   // A single word in capitals may be a password.
-  const isName = isNameOfVariable(clean) && clean.includes('_');
+  const isName = isSafeVariableName(clean) && clean.includes('_');
   if (!isName && mayBeSecret(text, at)) return ['***', '***'];
   const written = text.slice(at.start, at.end);
   // Name the character, because printed it would look the same as its replacement.
   if (/^[^ -~]$/u.test(written)) {
-    const { name } = nameCharacter(written);
+    const { name } = describeCharacter(written);
     return [name.length + named(clean).length <= width ? name : (/U\+\w+/.exec(name)?.[0] ?? name), named(clean)];
   }
   const [a, b] = [named(written), named(clean)];
@@ -41,8 +41,10 @@ export function bothForms(
 function mayBeSecret(text: string, { start, end }: Span): boolean {
   const lines = text.split('\n');
   const maskedLine = maskSecrets(lines, []);
-  const first = lineAt(text, start);
-  const masked = lines.slice(0, lineAt(text, end)).map((line, at) => (at + 1 < first ? line : maskedLine(at + 1)));
+  const first = lineNumberAt(text, start);
+  const masked = lines
+    .slice(0, lineNumberAt(text, end))
+    .map((line, at) => (at + 1 < first ? line : maskedLine(at + 1)));
   return masked.join('\n').slice(start, end) !== text.slice(start, end);
 }
 
@@ -66,11 +68,11 @@ function startOfDifference(a: string, b: string, context: number): number {
 const cut = (text: string, width: number): string => (text.length > width ? `${text.slice(0, width - 1)}…` : text);
 
 /** Says in one line of 80 columns which value was read in its clean form, or returns null if there is none. */
-export function toldForms(taken: readonly Taken[], text: string): string | null {
+export function summarizeNormalized(taken: readonly NormalizedValue[], text: string): string | null {
   const [first] = taken;
   if (first === undefined) return null;
-  const begin = `line ${lineAt(text, first.at.start)}: read `;
+  const begin = `line ${lineNumberAt(text, first.at.start)}: read `;
   const end = `${taken.length > 1 ? `, and ${taken.length - 1} more` : ''}; see \`npm run format\``;
   const width = COLUMNS - begin.length - ' as '.length - end.length;
-  return `${begin}${bothForms(text, first, width).join(' as ')}${end}`;
+  return `${begin}${writtenAndCleanForm(text, first, width).join(' as ')}${end}`;
 }

@@ -1,7 +1,7 @@
 import type { EnvFile } from './read-env.ts';
 
 /** The value that a file gives to a key. */
-export interface Claim {
+export interface EnvClaim {
   readonly file: string;
   readonly key: string;
   readonly value: string;
@@ -10,7 +10,7 @@ export interface Claim {
 }
 
 /** Returns the values that the files give to any of the keys. A key without a value has its default. */
-export const claims = (files: readonly EnvFile[], ...keys: readonly string[]): Claim[] =>
+export const envClaims = (files: readonly EnvFile[], ...keys: readonly string[]): EnvClaim[] =>
   files.flatMap(({ file, values }) =>
     keys.flatMap(key => (values[key] === undefined || values[key] === '' ? [] : [{ file, key, value: values[key] }])),
   );
@@ -19,22 +19,22 @@ export const claims = (files: readonly EnvFile[], ...keys: readonly string[]): C
  * Returns the value that all claims share, or undefined if there are no claims.
  * @param problems gets a sentence with the first two files that disagree, and their values
  */
-export function agreed(all: readonly Claim[], problems: string[]): string | undefined {
+export function agreedValue(all: readonly EnvClaim[], problems: string[]): string | undefined {
   const [first] = all;
   const other = all.find(({ value }) => value !== first?.value);
   if (first !== undefined && other !== undefined)
-    problems.push(`${first.file} and ${other.file} disagree: ${worded(first)}, and ${worded(other)}.`);
+    problems.push(`${first.file} and ${other.file} disagree: ${describeClaim(first)}, and ${describeClaim(other)}.`);
   return first?.value;
 }
 
-const worded = ({ file, key, value, implied }: Claim): string =>
+const describeClaim = ({ file, key, value, implied }: EnvClaim): string =>
   `${key} is ${value} in ${file}${implied === true ? ' (the default)' : ''}`;
 
-/** Does the same as `agreed` for whole numbers. Any other value is a problem, and the result is undefined. */
-export function agreedNumber(all: readonly Claim[], problems: string[]): number | undefined {
+/** Does the same as `agreedValue` for whole numbers. Any other value is a problem, and the result is undefined. */
+export function agreedNumber(all: readonly EnvClaim[], problems: string[]): number | undefined {
   const bad = all.find(({ value }) => !/^[0-9]{1,9}$/.test(value));
   if (bad === undefined) {
-    const value = agreed(all, problems);
+    const value = agreedValue(all, problems);
     return value === undefined ? undefined : Number(value);
   }
   problems.push(`${bad.file}: ${bad.key} is "${bad.value}", but should be a number.`);

@@ -1,11 +1,11 @@
-import { BE_PORT_KEYS } from '../emit/env-files.ts';
+import { BE_PORT_VARIABLES } from '../emit/env-files.ts';
 import { type BePortName, bePortNames, defaultPort, type FePortName, fePortNames } from '../ports/names.ts';
-import { agreed, agreedNumber, type Claim, claims } from './agreement.ts';
-import { type Environment, environmentOf } from './environment.ts';
-import { leftOut } from './left-out.ts';
-import { type Keys, keysWithValues } from './mapping.ts';
-import { type EnvFile, readEnv } from './read-env.ts';
-import { type Imported, type Origins, writeClusterYaml } from './write.ts';
+import { agreedNumber, agreedValue, type EnvClaim, envClaims } from './agreement.ts';
+import { type ContainerEnv, extraContainerEnv } from './environment.ts';
+import { describeUnimportedLines } from './left-out.ts';
+import { type PlainMapping, withoutEmptyValues } from './mapping.ts';
+import { type EnvFile, parseEnvFile } from './read-env.ts';
+import { type ImportResult, type NodeOrigins, writeClusterYaml } from './write.ts';
 
 interface TextFile {
   readonly file: string;
@@ -13,7 +13,7 @@ interface TextFile {
 }
 
 /** The env files of a host that somebody keeps by hand. */
-export interface HostEnv {
+export interface HostEnvFiles {
   /** KAFKA_HOST, DEFAULT_REPLICATION_NUM, MASTER_HOST, LOCAL_HOST. */
   readonly app: TextFile;
   /**
@@ -28,8 +28,8 @@ interface Machine {
   readonly fe: EnvFile | null;
   /** By index. */
   readonly be: readonly EnvFile[];
-  readonly fe_env: Environment;
-  readonly be_env: Environment;
+  readonly fe_env: ContainerEnv;
+  readonly be_env: ContainerEnv;
 }
 
 const feKeys: Readonly<Record<FePortName, readonly [string, ...string[]]>> = {
@@ -44,7 +44,7 @@ const commonKeys = ['KAFKA_HOST', 'DEFAULT_REPLICATION_NUM', 'MASTER_HOST', 'MAS
 const usedKeys = {
   app: new Set([...commonKeys, 'LOCAL_HOST']),
   fe: new Set([...commonKeys, 'FE_INDEX', 'FE_ROLE', ...Object.values(feKeys).flat()]),
-  be: new Set([...commonKeys, 'BE_INDEX', 'FE_HOST', 'FE_QUERY_PORT', ...Object.values(BE_PORT_KEYS)]),
+  be: new Set([...commonKeys, 'BE_INDEX', 'FE_HOST', 'FE_QUERY_PORT', ...Object.values(BE_PORT_VARIABLES)]),
 };
 
 const title = (version: string | null): string =>
@@ -55,15 +55,15 @@ const title = (version: string | null): string =>
  * @param version the release that runs there, or null if nobody named it
  * @returns the text, or a problem for every contradiction and gap, with the files and the values
  */
-export function importEnvFiles(hosts: readonly HostEnv[], version: string | null = null): Imported {
+export function importEnvFiles(hosts: readonly HostEnvFiles[], version: string | null = null): ImportResult {
   const problems: string[] = [];
   const machines = hosts.map(host => machineOf(host, problems));
   const files = machines.flatMap(({ app, fe, be }) => [app, ...(fe === null ? [] : [fe]), ...be]);
-  const master = agreed(claims(files, 'MASTER_HOST', 'MASTER_FE_HOST'), problems);
+  const master = agreedValue(envClaims(files, 'MASTER_HOST', 'MASTER_FE_HOST'), problems);
   if (master === undefined) problems.push(`MASTER_HOST is missing in ${hosts.map(({ app }) => app.file).join(', ')}.`);
-  const replication = agreedNumber(claims(files, 'DEFAULT_REPLICATION_NUM'), problems);
-  const kafka = agreed(claims(files, 'KAFKA_HOST'), problems);
-  const name = agreed(claims(files, 'CLUSTER'), problems);
+  const replication = agreedNumber(envClaims(files, 'DEFAULT_REPLICATION_NUM'), problems);
+  const kafka = agreedValue(envClaims(files, 'KAFKA_HOST'), problems);
+  const name = agreedValue(envClaims(files, 'CLUSTER'), problems);
   const fePorts = portsOfFes(machines, problems);
   const addresses = addressesOf(machines, master, problems);
   const found = machines.map((machine, index) => ({
@@ -81,9 +81,9 @@ export function importEnvFiles(hosts: readonly HostEnv[], version: string | null
     fe_ports: fePorts,
     hosts: found,
     notes: machines.flatMap(({ app, fe, be, fe_env, be_env }) => [
-      ...leftOut(app, usedKeys.app),
-      ...(fe === null ? [] : leftOut(fe, new Set([...usedKeys.fe, ...Object.keys(fe_env)]))),
-      ...be.flatMap(file => leftOut(file, new Set([...usedKeys.be, ...Object.keys(be_env)]))),
+      ...describeUnimportedLines(app, usedKeys.app),
+      ...(fe === null ? [] : describeUnimportedLines(fe, new Set([...usedKeys.fe, ...Object.keys(fe_env)]))),
+      ...be.flatMap(file => describeUnimportedLines(file, new Set([...usedKeys.be, ...Object.keys(be_env)]))),
     ]),
   });
 }
@@ -91,15 +91,15 @@ export function importEnvFiles(hosts: readonly HostEnv[], version: string | null
 /**
  * Returns `fe`, `be`, `be-1` … for a service's env file, else undefined. Accepts `.env.txt`: Windows hides the `.txt`.
  */
-export const serviceOf = (file: string): string | undefined =>
+export const serviceOfEnvFile = (file: string): string | undefined =>
   /(?:^|[/\\])starrocks-(fe|be(?:-[1-9][0-9]*)?)\.env(?:\.txt)?$/i.exec(file)?.[1]?.toLowerCase();
 
-function machineOf({ app, services }: HostEnv, problems: string[]): Machine {
+function machineOf({ app, services }: HostEnvFiles, problems: string[]): Machine {
   const of = (name: string): EnvFile | null => {
-    const found = services.find(({ file }) => serviceOf(file) === name);
-    return found === undefined ? null : readEnv(found.file, found.text);
+    const found = services.find(({ file }) => serviceOfEnvFile(file) === name);
+    return found === undefined ? null : parseEnvFile(found.file, found.text);
   };
-  const bes = services.filter(({ file }) => serviceOf(file)?.startsWith('be')).length;
+  const bes = services.filter(({ file }) => serviceOfEnvFile(file)?.startsWith('be')).length;
   const be = Array.from({ length: bes }, (_, index) => of(index === 0 ? 'be' : `be-${index}`));
   const gap = be.indexOf(null);
   if (gap >= 0)
@@ -108,10 +108,10 @@ function machineOf({ app, services }: HostEnv, problems: string[]): Machine {
     );
   const found = { fe: of('fe'), be: be.flatMap(file => file ?? []) };
   return {
-    app: readEnv(app.file, app.text),
+    app: parseEnvFile(app.file, app.text),
     ...found,
-    fe_env: environmentOf(found.fe === null ? [] : [found.fe], usedKeys.fe),
-    be_env: environmentOf(found.be, usedKeys.be),
+    fe_env: extraContainerEnv(found.fe === null ? [] : [found.fe], usedKeys.fe),
+    be_env: extraContainerEnv(found.be, usedKeys.be),
   };
 }
 
@@ -123,9 +123,11 @@ function portsOfFes(machines: readonly Machine[], problems: string[]): Partial<R
   for (const name of fePortNames) {
     const [key] = feKeys[name];
     const silent = fes.filter(({ values }) => values[key] === undefined);
-    const implied = silent.map(({ file }): Claim => ({ file, key, value: String(defaultPort(name)), implied: true }));
-    const asked = name === 'query_port' ? claims(bes, 'FE_QUERY_PORT') : [];
-    const port = agreedNumber([...claims(fes, ...feKeys[name]), ...implied, ...asked], problems);
+    const implied = silent.map(
+      ({ file }): EnvClaim => ({ file, key, value: String(defaultPort(name)), implied: true }),
+    );
+    const asked = name === 'query_port' ? envClaims(bes, 'FE_QUERY_PORT') : [];
+    const port = agreedNumber([...envClaims(fes, ...feKeys[name]), ...implied, ...asked], problems);
     if (port !== undefined) ports[name] = port;
   }
   return ports;
@@ -134,8 +136,8 @@ function portsOfFes(machines: readonly Machine[], problems: string[]): Partial<R
 function addressesOf(machines: readonly Machine[], master: string | undefined, problems: string[]): string[] {
   const seen = new Map<string, string>();
   for (const { app, fe, be } of machines) {
-    const address = agreed(
-      [...claims([app], 'LOCAL_HOST'), ...claims([...(fe === null ? [] : [fe]), ...be], 'HOST_IP')],
+    const address = agreedValue(
+      [...envClaims([app], 'LOCAL_HOST'), ...envClaims([...(fe === null ? [] : [fe]), ...be], 'HOST_IP')],
       problems,
     );
     const written = app.values['LOCAL_HOST'];
@@ -159,14 +161,14 @@ function addressesOf(machines: readonly Machine[], master: string | undefined, p
 }
 
 /** A machine without env files of services has an FE and a BE. */
-const originsOf = ({ app, fe, be }: Machine): Origins => ({ fe: (fe ?? app).file, be: (be[0] ?? app).file });
+const originsOf = ({ app, fe, be }: Machine): NodeOrigins => ({ fe: (fe ?? app).file, be: (be[0] ?? app).file });
 
-function entryOf({ fe, be, fe_env, be_env }: Machine, problems: string[]): Keys {
+function entryOf({ fe, be, fe_env, be_env }: Machine, problems: string[]): PlainMapping {
   if (fe === null && be.length === 0) return {};
   const [first, ...more] = be;
   const ports = first === undefined ? {} : portsOfBe(first, problems);
   const others = more.map(file => ({ ports: { ...allDefaults(), ...portsOfBe(file, problems) } }));
-  return keysWithValues({
+  return withoutEmptyValues({
     fe: fe === null ? 'none' : isObserver(fe, problems) ? 'observer' : undefined,
     be:
       first === undefined ? 'none' : others.length === 0 ? undefined : { count: be.length, instances: [{}, ...others] },
@@ -187,7 +189,7 @@ function isObserver({ file, values }: EnvFile, problems: string[]): boolean {
 function portsOfBe(file: EnvFile, problems: string[]): Partial<Record<BePortName, number>> {
   const ports: Partial<Record<BePortName, number>> = {};
   for (const name of bePortNames) {
-    const port = agreedNumber(claims([file], BE_PORT_KEYS[name]), problems);
+    const port = agreedNumber(envClaims([file], BE_PORT_VARIABLES[name]), problems);
     if (port !== undefined && port !== defaultPort(name)) ports[name] = port;
   }
   return ports;

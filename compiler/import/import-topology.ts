@@ -1,37 +1,38 @@
 import { parseDocument, visit } from 'yaml';
-import { textAs } from '../forms/clean-value.ts';
+import { parseAsSchemaValue } from '../forms/clean-value.ts';
 import { defaultPort, fePortNames } from '../ports/names.ts';
-import { toolWithoutImport } from '../rules/other-tools.ts';
-import { definitions, keys } from '../schema/cluster-yaml.ts';
-import { parse } from '../source/parse.ts';
-import { lineAt } from '../source/span.ts';
+import { detectUnimportableFile } from '../rules/other-tools.ts';
+import { schemaDefinitions, topLevelSchemas } from '../schema/cluster-yaml.ts';
+import { parseClusterYaml } from '../source/parse.ts';
+import { lineNumberAt } from '../source/span.ts';
 import { serversOfInventory } from './ansible-inventory.ts';
-import { grouped } from './grouped.ts';
-import { isIni, readIniInventory } from './ini-inventory.ts';
-import { Inventory } from './inventory.ts';
-import { Ledger } from './ledger.ts';
-import { MachineEntry } from './machine-entry.ts';
-import { type Keys, keysOf } from './mapping.ts';
-import { isFe, nodeKind, type Server, Unclear } from './server.ts';
-import { isStarGo, serversOfTopology } from './stargo-topology.ts';
-import { type FoundCluster, type Imported, writeClusterYaml } from './write.ts';
+import { groupByKey } from './grouped.ts';
+import { isIniInventory, readIniInventory } from './ini-inventory.ts';
+import { AnsibleInventory } from './inventory.ts';
+import { ImportLedger } from './ledger.ts';
+import { HostEntryBuilder } from './machine-entry.ts';
+import { asPlainMapping, type PlainMapping } from './mapping.ts';
+import { ImportError, type ImportedServer, isFeRole, nodeKindOfRole } from './server.ts';
+import { isStarGoTopology, serversOfTopology } from './stargo-topology.ts';
+import { type FoundCluster, type ImportResult, writeClusterYaml } from './write.ts';
 import { readYamlInventory } from './yaml-inventory.ts';
 
 /** Whether the text is a topology or an inventory rather than an env file. */
-export const isTopology = (text: string): boolean => isIni(text) || /^\s*(fe_servers|hosts|children)\s*:/m.test(text);
+export const isTopology = (text: string): boolean =>
+  isIniInventory(text) || /^\s*(fe_servers|hosts|children)\s*:/m.test(text);
 
 /**
  * Turns a topology of StarGo, or an Ansible inventory with groups for FEs and BEs, into a cluster.yaml.
  * @param out the file that the text is for, as hints name it
  */
-export function importTopology(text: string, version: string | null, out = 'cluster.yaml'): Imported {
+export function importTopology(text: string, version: string | null, out = 'cluster.yaml'): ImportResult {
   try {
-    const ledger = new Ledger();
+    const ledger = new ImportLedger();
     const read = readTopology(text, ledger, out);
-    const found = describe(read instanceof Inventory ? serversOfInventory(read) : read, ledger);
+    const found = describeCluster(read instanceof AnsibleInventory ? serversOfInventory(read) : read, ledger);
     return writeClusterYaml({ ...found, title: TITLE, version, notes: ledger.sentences() });
   } catch (error) {
-    if (error instanceof Unclear) return { text: null, problems: [error.message] };
+    if (error instanceof ImportError) return { text: null, problems: [error.message] };
     throw error;
   }
 }
@@ -42,24 +43,25 @@ const TITLE = 'Imported from a file that does not say everything: check version,
  * Returns the inventory of Ansible in a text, or the servers of its topology of StarGo.
  * @throws Unclear if it is neither
  */
-export function readTopology(written: string, ledger: Ledger, out: string): Inventory | Server[] {
+export function readTopology(written: string, ledger: ImportLedger, out: string): AnsibleInventory | ImportedServer[] {
   // A web page has no-break spaces where the file had blanks.
   const text = written.replaceAll('\u00a0', ' ');
-  if (isIni(text)) return readIniInventory(text, ledger);
+  if (isIniInventory(text)) return readIniInventory(text, ledger);
   const root = readYaml(text, out);
-  return isStarGo(root) ? serversOfTopology(root, ledger) : readYamlInventory(root, ledger);
+  return isStarGoTopology(root) ? serversOfTopology(root, ledger) : readYamlInventory(root, ledger);
 }
 
 /**
  * Reads every value as text, as in an INI inventory. The key of cluster.yaml that gets a value decides its type later.
  */
-function readYaml(text: string, out: string): Keys {
-  const { root } = parse(text);
-  const tool = root === null ? undefined : toolWithoutImport(root, out);
-  if (tool !== undefined) throw new Unclear(`This is ${tool.name}, which \`import\` does not read. ${tool.hint}`);
+function readYaml(text: string, out: string): PlainMapping {
+  const { root } = parseClusterYaml(text);
+  const tool = root === null ? undefined : detectUnimportableFile(root, out);
+  if (tool !== undefined) throw new ImportError(`This is ${tool.name}, which \`import\` does not read. ${tool.hint}`);
   const document = parseDocument(text, { schema: 'failsafe', merge: true, prettyErrors: false });
   const [error] = document.errors;
-  if (error !== undefined) throw new Unclear(`Line ${lineAt(text, error.pos[0])} is not valid YAML: ${error.message}.`);
+  if (error !== undefined)
+    throw new ImportError(`Line ${lineNumberAt(text, error.pos[0])} is not valid YAML: ${error.message}.`);
   // Ansible and StarGo read YAML 1.1, in which a number with a leading zero is octal.
   visit(document, {
     Scalar(place, scalar) {
@@ -70,36 +72,41 @@ function readYaml(text: string, out: string): Keys {
     },
   });
   try {
-    return keysOf(document.toJS({ reviver: (_, value) => value ?? '' }));
+    return asPlainMapping(document.toJS({ reviver: (_, value) => value ?? '' }));
   } catch (cause) {
-    throw new Unclear(`An alias cannot be resolved: ${cause instanceof Error ? cause.message : cause}.`);
+    throw new ImportError(`An alias cannot be resolved: ${cause instanceof Error ? cause.message : cause}.`);
   }
 }
 
-function describe(servers: readonly Server[], ledger: Ledger): Omit<FoundCluster, 'title' | 'version' | 'notes'> {
-  const machines = [...grouped(servers, ({ address }) => address)];
-  const fes = machines.flatMap(([, all]) => all.find(({ role }) => isFe(role)) ?? []);
+function describeCluster(
+  servers: readonly ImportedServer[],
+  ledger: ImportLedger,
+): Omit<FoundCluster, 'title' | 'version' | 'notes'> {
+  const machines = [...groupByKey(servers, ({ address }) => address)];
+  const fes = machines.flatMap(([, all]) => all.find(({ role }) => isFeRole(role)) ?? []);
   const founder = fes.find(({ role }) => role === 'leader') ?? fes.find(({ role }) => role !== 'observer');
   if (founder === undefined)
-    throw new Unclear(
+    throw new ImportError(
       'The file names no FE that votes: it needs `fe_servers`, or a group such as `fe` or `frontends`.',
     );
   if (servers.every(({ role }) => role !== 'be'))
     ledger.note('The file names no BE. If the data is on object storage, describe it under `shared_data`.');
   const hosts = machines.map(([address, all]) => ({
-    entry: { address, ...new MachineEntry(all, ledger).keys() },
-    origins: Object.fromEntries(all.toReversed().map(({ role, origin }) => [nodeKind(role), origin])),
+    entry: { address, ...new HostEntryBuilder(all, ledger).keys() },
+    origins: Object.fromEntries(all.toReversed().map(({ role, origin }) => [nodeKindOfRole(role), origin])),
   }));
   const ports = fePortNames.map(name => {
     // All FEs have the ports of the founder, also where it has the default.
-    const port = ledger.take(founder.settings, [name], text => textAs(text, definitions[name])) ?? defaultPort(name);
+    const port =
+      ledger.take(founder.settings, [name], text => parseAsSchemaValue(text, schemaDefinitions[name])) ??
+      defaultPort(name);
     for (const fe of fes)
-      ledger.take(fe.settings, [name], text => textAs(text, definitions[name]) === port || undefined);
+      ledger.take(fe.settings, [name], text => parseAsSchemaValue(text, schemaDefinitions[name]) === port || undefined);
     return [name, port];
   });
   const settings = [founder, ...fes].flatMap(fe => fe.settings);
   const replicas = ledger.take(settings, ['default_replication_num'], text =>
-    textAs(text, keys.default_replication_num),
+    parseAsSchemaValue(text, topLevelSchemas.default_replication_num),
   );
   return {
     master_host: founder.address,

@@ -1,9 +1,9 @@
-import { Inventory } from './inventory.ts';
-import type { Ledger } from './ledger.ts';
-import { pythonValue } from './python-value.ts';
-import { Unclear } from './server.ts';
+import { AnsibleInventory } from './inventory.ts';
+import type { ImportLedger } from './ledger.ts';
+import { parseIniValue } from './python-value.ts';
+import { ImportError } from './server.ts';
 
-const HEAD = /^\[([^\s:\]]+)(?::(\w+))?\]\s*(?:[#;].*)?$/;
+const GROUP_HEADER = /^\[([^\s:\]]+)(?::(\w+))?\]\s*(?:[#;].*)?$/;
 
 const linesOf = (text: string): string[] => text.split(/\r\n|\n|\r/).map(line => line.trim());
 
@@ -13,29 +13,29 @@ const isComment = (line: string): boolean => /^([#;]|$)/.test(line);
  * Whether the text is an INI inventory. YAML can have lines such as `[fe]` too, so the first line must not look like
  * YAML.
  */
-export function isIni(text: string): boolean {
+export function isIniInventory(text: string): boolean {
   const lines = linesOf(text).filter(line => !isComment(line));
-  return !/^([-{%]|[^\s[]+\s*:(\s|$))/.test(lines[0] ?? '') && lines.some(line => HEAD.test(line));
+  return !/^([-{%]|[^\s[]+\s*:(\s|$))/.test(lines[0] ?? '') && lines.some(line => GROUP_HEADER.test(line));
 }
 
 /**
  * Reads an inventory as Ansible's plugin `ini` does. Unlike there, `;` may begin a comment behind a group or a machine.
  * @throws Unclear for a line that Ansible does not read either. A line may hold a password, so only its number is shown.
  */
-export function readIniInventory(text: string, ledger: Ledger): Inventory {
-  const inventory = new Inventory(ledger);
+export function readIniInventory(text: string, ledger: ImportLedger): AnsibleInventory {
+  const inventory = new AnsibleInventory(ledger);
   const declared = new Set(['all', 'ungrouped']);
   let [group, section] = [inventory.group('ungrouped'), 'hosts'];
   for (const [index, line] of linesOf(text).entries()) {
     if (isComment(line)) continue;
     const refuse = (what: string): never => {
-      throw new Unclear(`Line ${index + 1} ${what}.`);
+      throw new ImportError(`Line ${index + 1} ${what}.`);
     };
     const variable = (word: string): [string, unknown] => {
       const [, name, value = ''] = /^([^=]+?)\s*=\s*(.*)$/.exec(word) ?? [];
-      return [name ?? refuse('has a variable that is not `name=value`'), pythonValue(value)];
+      return [name ?? refuse('has a variable that is not `name=value`'), parseIniValue(value)];
     };
-    const [, name, kind = 'hosts'] = HEAD.exec(line) ?? [];
+    const [, name, kind = 'hosts'] = GROUP_HEADER.exec(line) ?? [];
     if (name !== undefined) {
       if (!['hosts', 'vars', 'children'].includes(kind))
         refuse(`has :${kind}, but Ansible knows :hosts, :vars and :children`);
@@ -53,7 +53,7 @@ export function readIniInventory(text: string, ledger: Ledger): Inventory {
   for (const { name, parents } of inventory.groups.values()) {
     const [parent] = parents;
     if (parent !== undefined && !declared.has(name))
-      throw new Unclear(`[${parent.name}:children] names the group ${name}, which the file does not have.`);
+      throw new ImportError(`[${parent.name}:children] names the group ${name}, which the file does not have.`);
   }
   return inventory;
 }

@@ -1,8 +1,8 @@
-import { grouped } from './grouped.ts';
-import { isKeys, type Keys, keysOf } from './mapping.ts';
+import { groupByKey } from './grouped.ts';
+import { asPlainMapping, isPlainMapping, type PlainMapping } from './mapping.ts';
 
 /** One key and its value in another tool's file. */
-export interface Given {
+export interface SourceSetting {
   /** The part of the file, for the user: `global`, `fe_servers`, `the group be`. */
   readonly part: string;
   /** The machine within that part, or null if the part speaks of all its machines. */
@@ -16,19 +16,19 @@ export interface Given {
   readonly items?: readonly string[];
 }
 
-type Place = Pick<Given, 'part' | 'machine'>;
+type Place = Pick<SourceSetting, 'part' | 'machine'>;
 
 /**
  * Tracks every key of the imported file, and which of them reached cluster.yaml. All values are read through it, so
  * every key that the import does not know or understand is reported to the user.
  */
-export class Ledger {
-  private readonly unused = new Set<Given>();
+export class ImportLedger {
+  private readonly unused = new Set<SourceSetting>();
   private readonly notes = new Set<string>();
 
   /** Registers the keys of a mapping, and the lines below its `config`. */
-  enter(place: Place, keys: Keys): Given[] {
-    const given = (name: string, value: unknown, isConf: boolean): Given => {
+  enter(place: Place, keys: PlainMapping): SourceSetting[] {
+    const given = (name: string, value: unknown, isConf: boolean): SourceSetting => {
       const isList = Array.isArray(value) && value.every(item => typeof item === 'string');
       const text = typeof value === 'string' ? value.trim() : null;
       const one = { ...place, name, isConf, text, ...(isList && { items: value }) };
@@ -36,8 +36,8 @@ export class Ledger {
       return one;
     };
     return Object.entries(keys).flatMap(([name, value]) => {
-      if (name !== 'config' || (!isKeys(value) && value !== '')) return [given(name, value, false)];
-      return Object.entries(keysOf(value)).map(([line, text]) => given(line, text, true));
+      if (name !== 'config' || (!isPlainMapping(value) && value !== '')) return [given(name, value, false)];
+      return Object.entries(asPlainMapping(value)).map(([line, text]) => given(line, text, true));
     });
   }
 
@@ -45,12 +45,20 @@ export class Ledger {
    * Reads a setting. The first with one of the names wins; later ones count as imported only if their value is equal.
    * @param read returns undefined for a value that cluster.yaml cannot take
    */
-  take<T>(from: readonly Given[], names: readonly string[], read: (text: string) => T | undefined): T | undefined {
+  take<T>(
+    from: readonly SourceSetting[],
+    names: readonly string[],
+    read: (text: string) => T | undefined,
+  ): T | undefined {
     return this.first(from, names, ({ text }) => (text === null ? undefined : read(text)));
   }
 
   /** Like `take`, for a setting that may also be a list. The entries are joined with `;`, as StarRocks writes them. */
-  takeList<T>(from: readonly Given[], names: readonly string[], read: (text: string) => T | undefined): T | undefined {
+  takeList<T>(
+    from: readonly SourceSetting[],
+    names: readonly string[],
+    read: (text: string) => T | undefined,
+  ): T | undefined {
     return this.first(from, names, ({ text, items }) => {
       const all = text ?? items?.join(';');
       return all === undefined ? undefined : read(all);
@@ -58,9 +66,9 @@ export class Ledger {
   }
 
   private first<T>(
-    from: readonly Given[],
+    from: readonly SourceSetting[],
     names: readonly string[],
-    read: (one: Given) => T | undefined,
+    read: (one: SourceSetting) => T | undefined,
   ): T | undefined {
     const found = from.filter(({ name }) => names.includes(name));
     const values = found.map(read);
@@ -77,12 +85,12 @@ export class Ledger {
 
   /** Returns the notes, and the names of all unused keys, but not their values: some are passwords. */
   sentences(): string[] {
-    const places = [...grouped(this.unused, ({ part, machine }) => `${part}\n${machine}`).values()].map(all => ({
+    const places = [...groupByKey(this.unused, ({ part, machine }) => `${part}\n${machine}`).values()].map(all => ({
       part: all[0]?.part,
       machine: all[0]?.machine ?? [],
       names: [...new Set(all.map(({ name, isConf }) => (isConf ? `config.${name}` : name)))].join(', '),
     }));
-    const alike = [...grouped(places, ({ part, names }) => `${part}\n${names}`).values()].map(all => {
+    const alike = [...groupByKey(places, ({ part, names }) => `${part}\n${names}`).values()].map(all => {
       const machines = all.flatMap(({ machine }) => machine);
       return `Not imported from ${all[0]?.part}${machines.length === 0 ? '' : ` (${machines.join(', ')})`}: ${all[0]?.names}.`;
     });

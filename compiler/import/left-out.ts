@@ -5,7 +5,7 @@ import type { EnvFile } from './read-env.ts';
  * @param used the keys that the import reads in a file of this kind
  * @returns one sentence or none
  */
-export function leftOut({ file, lines, unread }: EnvFile, used: ReadonlySet<string>): string[] {
+export function describeUnimportedLines({ file, lines, unread }: EnvFile, used: ReadonlySet<string>): string[] {
   const keys = Object.entries(lines);
   if (keys.length === 0 && unread.length === 0) return [`${file} has no settings, so the defaults apply.`];
   const others = keys.filter(([key]) => !used.has(key)).map(([key, line]): [number, string] => [line, key]);

@@ -1,13 +1,15 @@
 /** A mapping of YAML as plain data. */
-export type Keys = Readonly<Record<string, unknown>>;
+export type PlainMapping = Readonly<Record<string, unknown>>;
 
-export const isKeys = (value: unknown): value is Keys =>
+export const isPlainMapping = (value: unknown): value is PlainMapping =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-export const keysOf = (value: unknown): Keys => (isKeys(value) ? value : {});
+export const asPlainMapping = (value: unknown): PlainMapping => (isPlainMapping(value) ? value : {});
 
 /** Leaves out the keys that say nothing: those without a value, and those with an empty mapping. */
-export const keysWithValues = (keys: Keys): Keys =>
+export const withoutEmptyValues = (keys: PlainMapping): PlainMapping =>
   Object.fromEntries(
-    Object.entries(keys).filter(([, value]) => (isKeys(value) ? Object.keys(value).length > 0 : value !== undefined)),
+    Object.entries(keys).filter(([, value]) =>
+      isPlainMapping(value) ? Object.keys(value).length > 0 : value !== undefined,
+    ),
   );

@@ -9,7 +9,7 @@ const ESCAPES: Readonly<Record<string, string>> = { n: '\n', t: '\t', r: '\r', '
  * Reads a value of an INI inventory as Ansible does: a Python literal, optionally followed by a comment. Anything else
  * is text up to the end of the line.
  */
-export function pythonValue(written: string): string | string[] {
+export function parseIniValue(written: string): string | string[] {
   const [, scalar, list, tuple] = LITERAL.exec(written) ?? [];
   if (scalar !== undefined) return scalarValue(scalar);
   const items = list ?? (tuple || undefined);

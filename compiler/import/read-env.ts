@@ -1,5 +1,5 @@
-import { readKind } from '../forms/kinds.ts';
-import { asAscii, withoutWidth } from '../source/character-name.ts';
+import { normalizeKind } from '../forms/kinds.ts';
+import { normalizeToAscii, ZERO_WIDTH_CHARACTERS } from '../source/character-name.ts';
 
 /** An env file of KEY=value lines. */
 export interface EnvFile {
@@ -22,25 +22,25 @@ const kinds: readonly (readonly [keys: RegExp, kind: string])[] = [
 ];
 
 /** Reads addresses and numbers as the compiler does, so that two forms of one value agree. */
-function clean(key: string, text: string): string {
+function normalizeEnvValue(key: string, text: string): string {
   const kind = kinds.find(([keys]) => keys.test(key))?.[1];
-  return (kind === undefined ? undefined : readKind(kind, asAscii(text))) ?? text;
+  return (kind === undefined ? undefined : normalizeKind(kind, normalizeToAscii(text))) ?? text;
 }
 
 /**
  * Replaces look-alike characters in the key, the `=` and the quotes. The value may be in any language, and keeps them.
  */
-const plainSigns = (line: string): string =>
+const normalizePunctuation = (line: string): string =>
   line
-    .replaceAll(withoutWidth, '')
-    .replace(/^[^=＝]*[=＝]/, asAscii)
+    .replaceAll(ZERO_WIDTH_CHARACTERS, '')
+    .replace(/^[^=＝]*[=＝]/, normalizeToAscii)
     .replace(/(?<==\s*)[“”„‘’＂](.*)[“”‘’＂](?=\s*([#＃].*)?$)/, '"$1"')
     .replace(/(?<="\s*)＃.*$/, '');
 
 /**
  * Reads KEY=value lines as people write them: with `export` or `set`, with quotes around the value, and with comments.
  */
-export function readEnv(file: string, text: string): EnvFile {
+export function parseEnvFile(file: string, text: string): EnvFile {
   const values: Record<string, string> = {};
   const lines: Record<string, number> = {};
   const unread: number[] = [];
@@ -48,11 +48,11 @@ export function readEnv(file: string, text: string): EnvFile {
     .replace(/^\uFEFF/, '')
     .split(/\r?\n/)
     .entries()) {
-    const [whole, key = '', double, single, plain] = assignment.exec(plainSigns(line)) ?? [];
+    const [whole, key = '', double, single, plain] = assignment.exec(normalizePunctuation(line)) ?? [];
     const replaced = lines[key];
     if (replaced !== undefined) unread.push(replaced);
     if (whole !== undefined) {
-      values[key] = clean(key, double ?? single ?? withoutComment(plain ?? ''));
+      values[key] = normalizeEnvValue(key, double ?? single ?? withoutComment(plain ?? ''));
       lines[key] = index + 1;
     } else if (!/^\s*(#|$)/.test(line)) unread.push(index + 1);
   }

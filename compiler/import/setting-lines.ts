@@ -1,5 +1,5 @@
-import { holdsSecret, variableFor } from '../rules/secret-conf.ts';
-import { isKeys, type Keys, keysOf, keysWithValues } from './mapping.ts';
+import { holdsSecret, suggestEnvName } from '../rules/secret-conf.ts';
+import { asPlainMapping, isPlainMapping, type PlainMapping, withoutEmptyValues } from './mapping.ts';
 
 /** A line below a key of a host, such as `fe_conf`, or below that key of one of its instances. */
 export interface SettingLine {
@@ -8,24 +8,27 @@ export interface SettingLine {
   readonly value: unknown;
 }
 
-const WITH_LINES = /^((fe|be)_(conf|env|secrets)|folders|ulimits)$/;
+const KEYS_WITH_LINES = /^((fe|be)_(conf|env|secrets)|folders|ulimits)$/;
 
 /** Whether an import may drop the line: the cluster keeps its machines, its data and its kind of storage without it. */
-export const canLeaveOut = ({ key, name }: SettingLine): boolean =>
-  WITH_LINES.test(key) && (key === 'folders' ? name.endsWith('_log') : name !== 'run_mode');
+export const isOptionalSetting = ({ key, name }: SettingLine): boolean =>
+  KEYS_WITH_LINES.test(key) && (key === 'folders' ? name.endsWith('_log') : name !== 'run_mode');
 
 /** Takes some lines out of the entry of a host, also those of its instances. */
-export function takeLines(entry: Keys, isTaken: (line: SettingLine) => boolean): { rest: Keys; taken: SettingLine[] } {
+export function extractSettingLines(
+  entry: PlainMapping,
+  isTaken: (line: SettingLine) => boolean,
+): { rest: PlainMapping; taken: SettingLine[] } {
   const taken: SettingLine[] = [];
-  const restOf = (keys: Keys): Keys =>
-    keysWithValues(Object.fromEntries(Object.entries(keys).map(([key, value]) => [key, restBelow(key, value)])));
+  const restOf = (keys: PlainMapping): PlainMapping =>
+    withoutEmptyValues(Object.fromEntries(Object.entries(keys).map(([key, value]) => [key, restBelow(key, value)])));
   const restBelow = (key: string, below: unknown): unknown => {
     if (key === 'instances' && Array.isArray(below)) return below.map(restOf);
-    if (!isKeys(below)) return below;
+    if (!isPlainMapping(below)) return below;
     if (key === 'be') return restOf(below);
     // An emptied `cn` becomes `true`, so that the compute node is not lost.
     if (key === 'cn') return orTrue(restOf(below));
-    if (!WITH_LINES.test(key)) return below;
+    if (!KEYS_WITH_LINES.test(key)) return below;
     const lines = Object.entries(below).map(([name, value]) => ({ key, name, value }));
     taken.push(...lines.filter(isTaken));
     return Object.fromEntries(lines.filter(line => !isTaken(line)).map(({ name, value }) => [name, value]));
@@ -33,23 +36,23 @@ export function takeLines(entry: Keys, isTaken: (line: SettingLine) => boolean):
   return { rest: restOf(entry), taken };
 }
 
-const orTrue = (keys: Keys): Keys | true => Object.keys(keys).length === 0 || keys;
+const orTrue = (keys: PlainMapping): PlainMapping | true => Object.keys(keys).length === 0 || keys;
 
 /** Replaces each secret by the name of a variable of the run, because cluster.yaml is in git. */
-export function withSecretsAsVariables(entry: Keys): Keys {
-  const { rest, taken } = takeLines(
+export function withSecretsAsVariables(entry: PlainMapping): PlainMapping {
+  const { rest, taken } = extractSettingLines(
     entry,
     ({ key, name, value }) => /_(conf|env)$/.test(key) && holdsSecret(name, String(value)),
   );
-  const variables = (kind: string): Keys =>
-    Object.fromEntries(taken.filter(({ key }) => key.startsWith(kind)).map(({ name }) => [name, variableFor(name)]));
-  return keysWithValues({ ...rest, fe_secrets: variables('fe'), be_secrets: variables('be') });
+  const variables = (kind: string): PlainMapping =>
+    Object.fromEntries(taken.filter(({ key }) => key.startsWith(kind)).map(({ name }) => [name, suggestEnvName(name)]));
+  return withoutEmptyValues({ ...rest, fe_secrets: variables('fe'), be_secrets: variables('be') });
 }
 
 /** Returns a sentence for the FEs and one for the BEs, if they have secrets. */
-export const secretNotes = (entries: readonly Keys[]): string[] =>
+export const secretNotes = (entries: readonly PlainMapping[]): string[] =>
   (['fe', 'be'] as const).flatMap(kind => {
-    const variables = new Set(entries.flatMap(entry => Object.values(keysOf(entry[`${kind}_secrets`]))));
+    const variables = new Set(entries.flatMap(entry => Object.values(asPlainMapping(entry[`${kind}_secrets`]))));
     const names = [...variables].join(', ');
     return names === '' ? [] : [`Give the deploy the secrets of the ${kind.toUpperCase()}s as ${names}.`];
   });

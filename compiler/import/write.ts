@@ -1,26 +1,32 @@
 /** The one writer of cluster.yaml for env files, topologies, inventories and running clusters. */
 import { Document, isPair, isScalar, parseDocument, type Scalar, visit } from 'yaml';
-import { plural, someNames } from '../diagnostics/counted.ts';
+import { abbreviateList, plural } from '../diagnostics/counted.ts';
 import type { Diagnostic } from '../diagnostics/diagnostic.ts';
-import { visible } from '../diagnostics/visible.ts';
-import { inCleanForm } from '../forms/format.ts';
+import { replaceControlCharacters } from '../diagnostics/visible.ts';
+import { formatUnchecked } from '../forms/format.ts';
 import type { Cluster } from '../model/cluster.ts';
 import { defaultPort, type FePortName, fePortNames } from '../ports/names.ts';
 import { readCluster } from '../read.ts';
-import { RECOMMENDED } from '../releases/release-table.ts';
-import { keys } from '../schema/cluster-yaml.ts';
-import { lineAt } from '../source/span.ts';
-import { type Keys, keysOf, keysWithValues } from './mapping.ts';
-import { canLeaveOut, type SettingLine, secretNotes, takeLines, withSecretsAsVariables } from './setting-lines.ts';
-import { shortHosts } from './short-hosts.ts';
+import { RECOMMENDED_RELEASE } from '../releases/release-table.ts';
+import { topLevelSchemas } from '../schema/cluster-yaml.ts';
+import { lineNumberAt } from '../source/span.ts';
+import { asPlainMapping, type PlainMapping, withoutEmptyValues } from './mapping.ts';
+import {
+  extractSettingLines,
+  isOptionalSetting,
+  type SettingLine,
+  secretNotes,
+  withSecretsAsVariables,
+} from './setting-lines.ts';
+import { factorOutDefaults } from './short-hosts.ts';
 
 /** Where the import found each kind of node of a machine: `group fe`, `SHOW BACKENDS`. */
-export type Origins = Readonly<Partial<Record<'fe' | 'be' | 'cn', string>>>;
+export type NodeOrigins = Readonly<Partial<Record<'fe' | 'be' | 'cn', string>>>;
 
 export interface FoundHost {
   /** The machine's complete entry of `hosts`, with secrets still in plain text. */
-  readonly entry: Keys;
-  readonly origins: Origins;
+  readonly entry: PlainMapping;
+  readonly origins: NodeOrigins;
 }
 
 /** The cluster that an import found. A value is undefined if the source does not have it. */
@@ -35,12 +41,12 @@ export interface FoundCluster {
   readonly kafka_host?: string | undefined;
   readonly fe_ports: Readonly<Partial<Record<FePortName, number | undefined>>>;
   /** Further keys of the file, such as `images`. */
-  readonly more?: Keys;
+  readonly more?: PlainMapping;
   readonly hosts: readonly FoundHost[];
   readonly notes: readonly string[];
 }
 
-export interface Written {
+export interface ImportSuccess {
   /** A cluster.yaml that compiles. */
   readonly text: string;
   /** For each machine: the nodes that the compiler finds for it in the text, and where they came from. */
@@ -50,7 +56,7 @@ export interface Written {
   readonly problems?: never;
 }
 
-export interface NotWritten {
+export interface ImportFailure {
   readonly text: null;
   /** At least one sentence. */
   readonly problems: readonly string[];
@@ -59,44 +65,44 @@ export interface NotWritten {
   readonly notes?: never;
 }
 
-export type Imported = Written | NotWritten;
+export type ImportResult = ImportSuccess | ImportFailure;
 
 /** Writes a cluster.yaml and compiles it. A setting that the compiler refuses is left out and named. */
-export const writeClusterYaml = (found: FoundCluster): Imported =>
-  compiled(
+export const writeClusterYaml = (found: FoundCluster): ImportResult =>
+  writeUntilItCompiles(
     found,
     found.hosts.map(({ entry }) => withSecretsAsVariables(entry)),
   );
 
-function compiled(found: FoundCluster, entries: readonly Keys[]): Imported {
+function writeUntilItCompiles(found: FoundCluster, entries: readonly PlainMapping[]): ImportResult {
   const replication = replicationOf(found, entries);
   const notes = [...new Set([...found.notes, ...replication.notes, ...secretNotes(entries)])];
   const text = header(found.title, notes) + body(found, entries, replication.replicas);
   const { cluster, diagnostics } = readCluster({ file: 'cluster.yaml', text, previous: undefined });
   // Normalize the values, which are still spelt as they were on the machines.
-  if (cluster !== null) return { text: inCleanForm(text), machines: machinesOf(cluster, found), notes };
+  if (cluster !== null) return { text: formatUnchecked(text), machines: machinesOf(cluster, found), notes };
   const errors = diagnostics.filter(({ severity }) => severity === 'error');
   const lines = optionalLines(text);
   const lasting = errors.filter(({ line }) => !lines.has(line));
-  if (lasting.length > 0) return notWritten(lasting, text);
+  if (lasting.length > 0) return importFailure(lasting, text);
   let rest = entries;
   const leftOut: string[] = [];
   for (const { line, message } of errors) {
     const refused = lines.get(line);
-    const all = rest.map(entry => takeLines(entry, one => isSameLine(one, refused)));
+    const all = rest.map(entry => extractSettingLines(entry, one => isSameLine(one, refused)));
     const hosts = all.filter(({ taken }) => taken.length > 0).map(one => String(one.rest['address']));
     if (hosts.length > 0)
-      leftOut.push(`Not imported: ${refused?.key}.${refused?.name} of ${someNames(hosts, 3)}. ${message}`);
+      leftOut.push(`Not imported: ${refused?.key}.${refused?.name} of ${abbreviateList(hosts, 3)}. ${message}`);
     rest = all.map(one => one.rest);
   }
-  if (leftOut.length === 0) return notWritten(errors, text);
-  return compiled({ ...found, notes: [...found.notes, ...leftOut] }, rest);
+  if (leftOut.length === 0) return importFailure(errors, text);
+  return writeUntilItCompiles({ ...found, notes: [...found.notes, ...leftOut] }, rest);
 }
 
 const isSameLine = (one: SettingLine, other: SettingLine | undefined): boolean =>
   one.key === other?.key && one.name === other.name && one.value === other.value;
 
-const notWritten = (errors: readonly Diagnostic[], draft: string): NotWritten => ({
+const importFailure = (errors: readonly Diagnostic[], draft: string): ImportFailure => ({
   text: null,
   problems: errors.map(
     ({ line, message, hint }) => `At \`${draft.split('\n')[line - 1]?.trim()}\` in the draft: ${message} ${hint}`,
@@ -108,8 +114,8 @@ const notWritten = (errors: readonly Diagnostic[], draft: string): NotWritten =>
 const optionalLines = (text: string): Map<number, SettingLine> =>
   new Map(
     linesIn(parseDocument(text))
-      .filter(({ line }) => canLeaveOut(line))
-      .map(({ line, scalar }) => [lineAt(text, scalar.range?.[0] ?? 0), line]),
+      .filter(({ line }) => isOptionalSetting(line))
+      .map(({ line, scalar }) => [lineNumberAt(text, scalar.range?.[0] ?? 0), line]),
   );
 
 /** Returns all `name: value` lines that are nested under a key. */
@@ -133,21 +139,21 @@ const header = (title: string, notes: readonly string[]): string => {
     'Choose the name of the cluster now: it never changes later.',
     ...(notes.length === 0 ? [] : ['', 'To check:', ...notes.map(note => `- ${note}`)]),
   ];
-  return `${lines.map(line => `# ${visible(line)}`.trimEnd()).join('\n')}\n\n`;
+  return `${lines.map(line => `# ${replaceControlCharacters(line)}`.trimEnd()).join('\n')}\n\n`;
 };
 
-function body(found: FoundCluster, entries: readonly Keys[], replicas: number): string {
-  const { defaults, hosts } = shortHosts(entries);
-  const fePorts = fePortNames.map(name => [name, unless(found.fe_ports[name], defaultPort(name))]);
-  const ports = keysWithValues({ ...keysOf(defaults['ports']), ...Object.fromEntries(fePorts) });
-  const file = keysWithValues({
+function body(found: FoundCluster, entries: readonly PlainMapping[], replicas: number): string {
+  const { defaults, hosts } = factorOutDefaults(entries);
+  const fePorts = fePortNames.map(name => [name, unlessDefault(found.fe_ports[name], defaultPort(name))]);
+  const ports = withoutEmptyValues({ ...asPlainMapping(defaults['ports']), ...Object.fromEntries(fePorts) });
+  const file = withoutEmptyValues({
     cluster: found.name ?? 'starrocks',
-    starrocks: { version: found.version ?? RECOMMENDED, ...(found.hasPassword === true && { password: true }) },
+    starrocks: { version: found.version ?? RECOMMENDED_RELEASE, ...(found.hasPassword === true && { password: true }) },
     master_host: found.master_host,
-    default_replication_num: unless(replicas, keys.default_replication_num.default),
-    kafka_host: unless(found.kafka_host, keys.kafka_host.default),
+    default_replication_num: unlessDefault(replicas, topLevelSchemas.default_replication_num.default),
+    kafka_host: unlessDefault(found.kafka_host, topLevelSchemas.kafka_host.default),
     ...found.more,
-    defaults: keysWithValues({ ...defaults, ports }),
+    defaults: withoutEmptyValues({ ...defaults, ports }),
     hosts,
   });
   return yamlOf(file);
@@ -156,7 +162,7 @@ function body(found: FoundCluster, entries: readonly Keys[], replicas: number): 
 const NOT_ASCII = /[^\0-~]/g;
 
 /** Variables may be in any language. The compiler takes their characters as they are only if they are escaped. */
-function yamlOf(file: Keys): string {
+function yamlOf(file: PlainMapping): string {
   const document = new Document(file, { aliasDuplicateObjects: false });
   for (const { line, scalar } of linesIn(document))
     if (line.key.endsWith('_env') && String(line.value).search(NOT_ASCII) >= 0) scalar.type = 'QUOTE_DOUBLE';
@@ -166,15 +172,15 @@ function yamlOf(file: Keys): string {
     .replace(/^ *\w+: ".*"$/gm, line => line.replace(NOT_ASCII, escaped));
 }
 
-const unless = <T>(value: T, byDefault: T): T | undefined => (value === byDefault ? undefined : value);
+const unlessDefault = <T>(value: T, byDefault: T): T | undefined => (value === byDefault ? undefined : value);
 
 /** StarRocks puts each replica on another machine, and creates no table with more replicas than there are BEs. */
 function replicationOf(
   { replicas, more }: FoundCluster,
-  entries: readonly Keys[],
+  entries: readonly PlainMapping[],
 ): { replicas: number; notes: string[] } {
-  const wanted = replicas ?? keys.default_replication_num.default;
-  const counts = entries.flatMap(({ be }) => (be === 'none' ? [] : [Number(keysOf(be)['count'] ?? 1)]));
+  const wanted = replicas ?? topLevelSchemas.default_replication_num.default;
+  const counts = entries.flatMap(({ be }) => (be === 'none' ? [] : [Number(asPlainMapping(be)['count'] ?? 1)]));
   const most = replicas === undefined ? counts.length : counts.reduce((sum, count) => sum + count, 0);
   if (wanted <= most || most === 0 || more?.['shared_data'] !== undefined) return { replicas: wanted, notes: [] };
   const is = replicas === undefined ? counts.length : `${counts.length} and not ${replicas}`;
@@ -182,7 +188,7 @@ function replicationOf(
   return { replicas: counts.length, notes: [`\`default_replication_num\` is ${is}, because ${reason}.`] };
 }
 
-const machinesOf = ({ hosts, master_host }: Cluster, found: FoundCluster): Written['machines'] =>
+const machinesOf = ({ hosts, master_host }: Cluster, found: FoundCluster): ImportSuccess['machines'] =>
   hosts.map(({ address, fe, be }, position) => {
     const origins = found.hosts[position]?.origins ?? {};
     const bes = be.filter(({ index }) => index !== 'cn').length;

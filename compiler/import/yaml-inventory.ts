@@ -1,26 +1,32 @@
-import { type Group, Inventory } from './inventory.ts';
-import type { Ledger } from './ledger.ts';
-import { isKeys, type Keys, keysOf } from './mapping.ts';
+import { AnsibleInventory, type InventoryGroup } from './inventory.ts';
+import type { ImportLedger } from './ledger.ts';
+import { asPlainMapping, isPlainMapping, type PlainMapping } from './mapping.ts';
 
 /**
  * Reads an inventory of Ansible in YAML or JSON.
  * @throws Unclear if a pattern names no machines
  */
-export function readYamlInventory(root: Keys, ledger: Ledger): Inventory {
-  const inventory = new Inventory(ledger);
-  const add = (name: string, written: unknown, above: string): Group => {
+export function readYamlInventory(root: PlainMapping, ledger: ImportLedger): AnsibleInventory {
+  const inventory = new AnsibleInventory(ledger);
+  const add = (name: string, written: unknown, above: string): InventoryGroup => {
     const group = inventory.group(name);
-    if (!isKeys(written) && written !== '') ledger.enter({ part: 'the file', machine: null }, { [name]: written });
+    if (!isPlainMapping(written) && written !== '')
+      ledger.enter({ part: 'the file', machine: null }, { [name]: written });
     // The order counts: of two values for one variable, the later wins.
-    for (const [key, below] of Object.entries(keysOf(written))) {
+    for (const [key, below] of Object.entries(asPlainMapping(written))) {
       if (key === 'hosts') {
         for (const [pattern, own] of members(below)) {
-          inventory.addMachines(group, pattern, isKeys(own) || own === '' ? keysOf(own) : { 'its value': own });
+          inventory.addMachines(
+            group,
+            pattern,
+            isPlainMapping(own) || own === '' ? asPlainMapping(own) : { 'its value': own },
+          );
           if (above !== 'all') group.listedBelow.add(above);
         }
       } else if (key === 'children')
         for (const [child, keys] of members(below)) inventory.addChild(group, add(child, keys, name));
-      else if (key === 'vars' && (isKeys(below) || below === '')) inventory.addVariables(group, keysOf(below));
+      else if (key === 'vars' && (isPlainMapping(below) || below === ''))
+        inventory.addVariables(group, asPlainMapping(below));
       else ledger.enter({ part: `the group ${name}`, machine: null }, { [key]: below });
     }
     return group;
@@ -31,4 +37,4 @@ export function readYamlInventory(root: Keys, ledger: Ledger): Inventory {
 
 /** Ansible wants a mapping, but people also write one name, or a list. */
 const members = (written: unknown): [name: string, keys: unknown][] =>
-  [written || []].flat().flatMap(one => (isKeys(one) ? Object.entries(one) : [[String(one), '']]));
+  [written || []].flat().flatMap(one => (isPlainMapping(one) ? Object.entries(one) : [[String(one), '']]));

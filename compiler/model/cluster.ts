@@ -1,8 +1,8 @@
 import type {
-  Backups,
+  BackupSettings,
   BeIndex,
   BePorts,
-  Bucket,
+  BucketSettings,
   ClusterJson,
   CompiledHost,
   FeRole,
@@ -10,19 +10,19 @@ import type {
 } from '../contract/cluster-json.ts';
 import type { ClientsValues, ClusterValues, HostValues, MonitoringValues } from '../schema/cluster-yaml.ts';
 
-type OtherInCluster = 'cluster' | 'starrocks' | 'master_host' | 'images';
-type SameInJson = 'version' | 'master_host' | 'fe_ports' | 'password_env';
+type ReplacedClusterKey = 'cluster' | 'starrocks' | 'master_host' | 'images';
+type ClusterJsonKey = 'version' | 'master_host' | 'fe_ports' | 'password_env';
 
 /**
  * cluster.yaml with every default filled in and every rule checked. The emitters render it. Settings keep their names
  * from cluster.yaml and inherit their types from the schema; only derived values are declared here.
  */
-export interface Cluster extends Omit<ClusterValues, OtherInCluster>, Pick<ClusterJson, SameInJson> {
+export interface Cluster extends Omit<ClusterValues, ReplacedClusterKey>, Pick<ClusterJson, ClusterJsonKey> {
   readonly name: string;
   /** null if BEs hold the data. */
-  readonly shared_data: Bucket | null;
+  readonly shared_data: BucketSettings | null;
   /** null if there are no backups. */
-  readonly backup: Backups | null;
+  readonly backup: BackupSettings | null;
   /** The StarRocks user for deploys. */
   readonly user: string;
   readonly images: {
@@ -36,13 +36,13 @@ export interface Cluster extends Omit<ClusterValues, OtherInCluster>, Pick<Clust
   readonly hosts: readonly Host[];
 }
 
-type OtherInHost = 'ssh' | `${'fe' | 'be'}_${'conf' | 'files' | 'secrets'}`;
+type ReplacedHostKey = 'ssh' | `${'fe' | 'be'}_${'conf' | 'files' | 'secrets'}`;
 
-export interface Host extends Omit<HostValues, OtherInHost>, Pick<CompiledHost, 'address' | 'ssh'> {
+export interface Host extends Omit<HostValues, ReplacedHostKey>, Pick<CompiledHost, 'address' | 'ssh'> {
   readonly fe: Fe | null;
   readonly be: readonly Be[];
   /** null except on the monitoring host. */
-  readonly monitoring: Monitoring | null;
+  readonly monitoring: MonitoringSettings | null;
   /** null on a host that runs no HAProxy. */
   readonly proxy: ClientProxy | null;
 }
@@ -54,7 +54,7 @@ export interface ClientProxy extends Omit<ClientsValues, 'hosts'> {
 }
 
 /** Prometheus, Alertmanager and Grafana, which run on one host of the cluster. */
-export interface Monitoring extends Pick<MonitoringValues, 'ports' | 'retention'> {
+export interface MonitoringSettings extends Pick<MonitoringValues, 'ports' | 'retention'> {
   /** Without an alertmanager.yml among these files, alerts are sent nowhere. */
   readonly alertmanager_files: readonly ContainerFile[];
 }

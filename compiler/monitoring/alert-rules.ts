@@ -1,4 +1,4 @@
-import { series } from './promql.ts';
+import { seriesSelector } from './promql.ts';
 
 export interface AlertRule {
   readonly name: string;
@@ -23,12 +23,12 @@ export interface AlertRule {
  */
 export function alertRules(cluster: string): readonly AlertRule[] {
   const of = (metric: string, labels: Readonly<Record<string, string>> = {}): string =>
-    series(metric, { cluster, ...labels });
+    seriesSelector(metric, { cluster, ...labels });
   const leader = of('node_info', { type: 'is_master' });
   const draining = `${of('node_info', { type: 'be_node_num', state: 'decommissioned' })} > 0`;
   // StarRocks counts compute nodes apart from BEs.
   const nodes = (state: string): string =>
-    `sum by (cluster, host) (${series('node_info', { cluster, state }, ['type=~"be_node_num|cn_node_num"'])})`;
+    `sum by (cluster, host) (${seriesSelector('node_info', { cluster, state }, ['type=~"be_node_num|cn_node_num"'])})`;
   const frontendsUp = of('up', { service: 'starrocks-fe' });
   const backendsUp = of('up', { role: 'be' });
   return [

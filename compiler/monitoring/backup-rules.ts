@@ -1,26 +1,26 @@
-import { lateAfterSeconds } from '../contract/backup-period.ts';
-import type { Backups } from '../contract/cluster-json.ts';
+import { backupOverdueSeconds } from '../contract/backup-period.ts';
+import type { BackupSettings } from '../contract/cluster-json.ts';
 import type { AlertRule } from './alert-rules.ts';
-import { BACKUP_TIMES } from './backup-times.ts';
-import { series } from './promql.ts';
+import { BACKUP_TIME_METRICS } from './backup-times.ts';
+import { seriesSelector } from './promql.ts';
 
 /**
  * Returns the alert rules about backups. One of them fires if no backup is reported at all.
  * @param areProven whether backups get test restores; false for snapshots of a whole cluster, which StarRocks cannot
  *   restore next to the running one
  */
-export function backupRules(
+export function backupAlertRules(
   cluster: string,
-  { every, prove }: Pick<Backups, 'every' | 'prove'>,
+  { every, prove }: Pick<BackupSettings, 'every' | 'prove'>,
   areProven: boolean,
 ): readonly AlertRule[] {
-  const last = series(BACKUP_TIMES.last, { cluster });
-  const proven = series(BACKUP_TIMES.proven, { cluster });
-  const flawed = series(BACKUP_TIMES.flawed, { cluster });
+  const last = seriesSelector(BACKUP_TIME_METRICS.last, { cluster });
+  const proven = seriesSelector(BACKUP_TIME_METRICS.proven, { cluster });
+  const flawed = seriesSelector(BACKUP_TIME_METRICS.flawed, { cluster });
   const unproven: AlertRule = {
     name: 'StarRocksBackupUnproven',
     severity: 'warning',
-    expr: `time() - ${proven} > ${lateAfterSeconds(prove)}\nor\n${last} unless on (cluster) ${proven}`,
+    expr: `time() - ${proven} > ${backupOverdueSeconds(prove)}\nor\n${last} unless on (cluster) ${proven}`,
     for: '1h',
     summary: `No backup of {{ $labels.cluster }} has proven within ${prove} that it can be restored.`,
     next: 'Run `npm run backup -- --prove`: it brings a part of the last backup back, and compares it.',
@@ -29,7 +29,7 @@ export function backupRules(
     {
       name: 'StarRocksBackupLate',
       severity: 'warning',
-      expr: `time() - ${last} > ${lateAfterSeconds(every)}`,
+      expr: `time() - ${last} > ${backupOverdueSeconds(every)}`,
       for: '5m',
       summary: `The last backup of {{ $labels.cluster }} is {{ $value | humanizeDuration }} old, and cluster.yaml wants one every ${every}.`,
       next: 'Look at the last run of the workflow `backup`, or run `npm run backup`: it says why there is none.',

@@ -1,7 +1,7 @@
-import { NOTICE } from '../emit/notice.ts';
+import { GENERATED_NOTICE } from '../emit/notice.ts';
 import type { Panel } from './panels.ts';
 
-export interface Row {
+export interface DashboardRow {
   /** In Grafana's units of 30 pixels. */
   readonly height: number;
   /** Side by side, each as wide as the others. */
@@ -13,7 +13,7 @@ interface Dashboard {
   readonly uid: string;
   readonly title: string;
 
-  readonly rows: readonly Row[];
+  readonly rows: readonly DashboardRow[];
   /** A variable that chooses among the values of a label. */
   readonly choice?: { readonly name: string; readonly label: string; readonly values: string };
   readonly link: { readonly title: string; readonly uid: string };
@@ -25,11 +25,11 @@ const SOURCE = { type: 'prometheus', uid: '${source}' };
 const COLUMNS = 24;
 
 /** Returns a dashboard as JSON that Grafana imports or provisions. It takes its data from any Prometheus there. */
-export function dashboard({ uid, title, rows, choice, link }: Dashboard): string {
+export function renderDashboard({ uid, title, rows, choice, link }: Dashboard): string {
   const value = {
     uid,
     title,
-    description: NOTICE,
+    description: GENERATED_NOTICE,
     tags: ['starrocks'],
     schemaVersion: 39,
     editable: true,
@@ -39,7 +39,7 @@ export function dashboard({ uid, title, rows, choice, link }: Dashboard): string
     links: [linkTo(link)],
     annotations: { list: [] },
     templating: { list: [SOURCE_CHOICE, ...(choice === undefined ? [] : [labelChoice(choice)])] },
-    panels: placed(rows),
+    panels: layOutPanels(rows),
   };
   return `${JSON.stringify(value, null, 2)}\n`;
 }
@@ -74,7 +74,7 @@ const linkTo = ({ title, uid }: Dashboard['link']): object => ({
   keepTime: true,
 });
 
-function placed(rows: readonly Row[]): object[] {
+function layOutPanels(rows: readonly DashboardRow[]): object[] {
   const panels: object[] = [];
   let y = 0;
   for (const { height, panels: inRow } of rows) {

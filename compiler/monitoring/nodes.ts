@@ -1,22 +1,22 @@
 import type { Cluster } from '../model/cluster.ts';
-import { dashboard } from './dashboard.ts';
+import { renderDashboard } from './dashboard.ts';
 import { dashboardUids } from './dashboard-uids.ts';
-import { lines } from './panels.ts';
-import { series } from './promql.ts';
+import { timeSeriesPanel } from './panels.ts';
+import { seriesSelector } from './promql.ts';
 
 /** Matches the `backend` label of the chosen hosts. An IPv6 address has brackets there. */
 const OF_CHOSEN_HOSTS = String.raw`backend=~"\\[?($host)\\]?:.+"`;
 
 /** Returns monitoring/nodes.json, the dashboard that shows what each FE and BE is busy with. */
-export function nodes({ name }: Cluster): string {
+export function nodesDashboard({ name }: Cluster): string {
   // Grafana fills in the chosen hosts as a regular expression.
   const of = (metric: string, labels: Readonly<Record<string, string>> = {}): string =>
-    series(metric, { cluster: name, ...labels }, ['host=~"$host"']);
-  const all = (metric: string): string => series(metric, { cluster: name });
+    seriesSelector(metric, { cluster: name, ...labels }, ['host=~"$host"']);
+  const all = (metric: string): string => seriesSelector(metric, { cluster: name });
   const be = '{{host}} {{service}}';
   const perSecond = (selector: string): string => `rate(${selector}[$__rate_interval])`;
   const uids = dashboardUids(name);
-  return dashboard({
+  return renderDashboard({
     uid: uids.nodes,
     title: `StarRocks ${name}: nodes`,
 
@@ -26,7 +26,7 @@ export function nodes({ name }: Cluster): string {
       {
         height: 8,
         panels: [
-          lines({
+          timeSeriesPanel({
             title: 'FE: heap',
             description: 'Used part of the JVM heap. Near 100 %, raise resources.fe_heap in cluster.yaml.',
             queries: [
@@ -38,13 +38,13 @@ export function nodes({ name }: Cluster): string {
             unit: 'percentunit',
             max: 1,
           }),
-          lines({
+          timeSeriesPanel({
             title: 'FE: connections',
             description: 'Clients that are connected to each FE.',
             queries: [{ expr: of('starrocks_fe_connection_total'), legend: '{{host}}' }],
             unit: 'none',
           }),
-          lines({
+          timeSeriesPanel({
             title: 'FE: metadata behind the leader',
             description: 'Journal entries that the FE has not received yet.',
             queries: [
@@ -60,7 +60,7 @@ export function nodes({ name }: Cluster): string {
       {
         height: 8,
         panels: [
-          lines({
+          timeSeriesPanel({
             title: 'BE: CPU of the machine',
             description: 'Busy part of all cores.',
             queries: [
@@ -73,7 +73,7 @@ export function nodes({ name }: Cluster): string {
             unit: 'percentunit',
             max: 1,
           }),
-          lines({
+          timeSeriesPanel({
             title: 'BE: memory',
             description: 'Memory of the BE, as it counts it against its mem_limit.',
             queries: [{ expr: of('starrocks_be_process_mem_bytes'), legend: be }],
@@ -85,7 +85,7 @@ export function nodes({ name }: Cluster): string {
       {
         height: 8,
         panels: [
-          lines({
+          timeSeriesPanel({
             title: 'BE: busiest disk',
             description: 'Part of the time in which the busiest disk of the machine was busy.',
             queries: [{ expr: of('starrocks_be_max_disk_io_util_percent'), legend: be }],
@@ -93,7 +93,7 @@ export function nodes({ name }: Cluster): string {
             unit: 'percent',
             max: 100,
           }),
-          lines({
+          timeSeriesPanel({
             title: 'BE: data read by queries',
             description: 'Bytes per second.',
             queries: [{ expr: perSecond(of('starrocks_be_query_scan_bytes')), legend: be }],
@@ -105,20 +105,20 @@ export function nodes({ name }: Cluster): string {
       {
         height: 8,
         panels: [
-          lines({
+          timeSeriesPanel({
             title: 'BE: data loaded',
             description: 'Bytes per second.',
             queries: [{ expr: perSecond(of('starrocks_be_load_bytes')), legend: be }],
             legend: 'ranking',
             unit: 'Bps',
           }),
-          lines({
+          timeSeriesPanel({
             title: 'BE: tablets',
             description: 'The number falls while a BE drains. Each BE has its heartbeat_service_port here.',
             queries: [
               {
                 // Without a leader, all FEs say 0.
-                expr: `max by (cluster, backend) (${series('starrocks_fe_tablet_num', { cluster: name }, [OF_CHOSEN_HOSTS])}) and on (cluster) ${series('node_info', { cluster: name, type: 'is_master' })}`,
+                expr: `max by (cluster, backend) (${seriesSelector('starrocks_fe_tablet_num', { cluster: name }, [OF_CHOSEN_HOSTS])}) and on (cluster) ${seriesSelector('node_info', { cluster: name, type: 'is_master' })}`,
                 legend: '{{backend}}',
               },
             ],

@@ -1,16 +1,16 @@
-import { lateAfterSeconds } from '../contract/backup-period.ts';
+import { backupOverdueSeconds } from '../contract/backup-period.ts';
 import type { Cluster } from '../model/cluster.ts';
-import { READY } from './alerts.ts';
-import { BACKUP_TIMES } from './backup-times.ts';
-import { dashboard } from './dashboard.ts';
+import { RULES_LOADED_METRIC } from './alerts.ts';
+import { BACKUP_TIME_METRICS } from './backup-times.ts';
+import { renderDashboard } from './dashboard.ts';
 import { dashboardUids } from './dashboard-uids.ts';
-import { labelTable, lines, stat, upAndDown } from './panels.ts';
-import { series } from './promql.ts';
+import { labelTablePanel, statPanel, timeSeriesPanel, upDownTimelinePanel } from './panels.ts';
+import { seriesSelector } from './promql.ts';
 
 /** Returns monitoring/overview.json, the dashboard that says whether the cluster is well, and if not, what is wrong. */
-export function overview({ name, backup }: Cluster): string {
+export function overviewDashboard({ name, backup }: Cluster): string {
   const of = (metric: string, labels: Readonly<Record<string, string>> = {}): string =>
-    series(metric, { cluster: name, ...labels });
+    seriesSelector(metric, { cluster: name, ...labels });
   const down = (labels: Readonly<Record<string, string>>): string =>
     `count by (cluster) (${of('up', labels)} == 0) or 0 * count by (cluster) (${of('up', labels)})`;
   const leader = of('node_info', { type: 'is_master' });
@@ -25,7 +25,7 @@ export function overview({ name, backup }: Cluster): string {
   const wereDown = `bottomk(10, avg_over_time(${of('up')}[$__range] @ end()) < 1)`;
   const diskUsed = `max by (host, service) (1 - ${of('starrocks_be_disks_avail_capacity')} / ${of('starrocks_be_disks_total_capacity')})`;
   const uids = dashboardUids(name);
-  return dashboard({
+  return renderDashboard({
     uid: uids.overview,
     title: `StarRocks ${name}: is it well?`,
 
@@ -34,12 +34,12 @@ export function overview({ name, backup }: Cluster): string {
       {
         height: 5,
         panels: [
-          stat({
+          statPanel({
             title: 'Is it well?',
             description:
               'No: somebody must act now. Nearly: there are only warnings, to look at today. Unknown: Prometheus has no targets, or has not loaded alerts.yml.',
             query: {
-              expr: `max by (cluster) (2 * ${firing({ severity: 'critical' })} or ${firing()}) or 0 * ${of(READY)}`,
+              expr: `max by (cluster) (2 * ${firing({ severity: 'critical' })} or ${firing()}) or 0 * ${of(RULES_LOADED_METRIC)}`,
             },
             words: {
               0: { text: 'Yes', color: 'green' },
@@ -47,7 +47,7 @@ export function overview({ name, backup }: Cluster): string {
               2: { text: 'No', color: 'red' },
             },
           }),
-          stat({
+          statPanel({
             title: 'Leader',
             description: 'The FE that leads the cluster.',
             query: {
@@ -57,26 +57,26 @@ export function overview({ name, backup }: Cluster): string {
             show: 'name',
             words: { 0: { text: 'none seen', color: 'red' } },
           }),
-          stat({
+          statPanel({
             title: 'FEs down',
             description: 'FEs that do not answer Prometheus.',
             query: { expr: down({ service: 'starrocks-fe' }) },
             steps: { red: 1 },
           }),
-          stat({
+          statPanel({
             title: 'BEs down',
             description: 'BEs that do not answer Prometheus.',
             query: { expr: down({ role: 'be' }) },
             steps: { red: 1 },
           }),
-          stat({
+          statPanel({
             title: 'Fullest disk',
             description: 'StarRocks loads nothing more into a disk that is 95 % full.',
             query: { expr: `max(${diskUsed})` },
             steps: { yellow: 0.9, red: 0.95 },
             unit: 'percentunit',
           }),
-          stat({
+          statPanel({
             title: 'Tablet repairs',
             description:
               "Repairs that the leader has queued or runs, from release 3.5.6 on. It queues none that no BE can take: SHOW PROC '/statistic' counts all unhealthy tablets.",
@@ -90,11 +90,11 @@ export function overview({ name, backup }: Cluster): string {
           ...(backup === null
             ? []
             : [
-                stat({
+                statPanel({
                   title: 'Last backup',
                   description: `How old it is. cluster.yaml wants one every ${backup.every}.`,
-                  query: { expr: `time() - ${of(BACKUP_TIMES.last)}` },
-                  steps: { yellow: lateAfterSeconds(backup.every) },
+                  query: { expr: `time() - ${of(BACKUP_TIME_METRICS.last)}` },
+                  steps: { yellow: backupOverdueSeconds(backup.every) },
                   unit: 's',
                   none: { text: 'none seen', color: 'yellow' },
                 }),
@@ -104,7 +104,7 @@ export function overview({ name, backup }: Cluster): string {
       {
         height: 8,
         panels: [
-          labelTable({
+          labelTablePanel({
             title: 'What is wrong',
             description: 'Alerts that fire now. What to do next is in the description of each alert, in Prometheus.',
             query: { expr: wrong },
@@ -117,7 +117,7 @@ export function overview({ name, backup }: Cluster): string {
             sortedBy: 'Severity',
             none: 'No alert fires.',
           }),
-          upAndDown({
+          upDownTimelinePanel({
             title: 'Nodes that were down',
             description:
               'The ten FEs and BEs that did not answer Prometheus for the longest time. Those that always answered are left out.',
@@ -131,19 +131,19 @@ export function overview({ name, backup }: Cluster): string {
       {
         height: 8,
         panels: [
-          lines({
+          timeSeriesPanel({
             title: 'Queries',
             description: 'Queries per second on each FE.',
             queries: [{ expr: `rate(${of('starrocks_fe_query_total')}[$__rate_interval])`, legend: '{{host}}' }],
             unit: 'reqps',
           }),
-          lines({
+          timeSeriesPanel({
             title: 'Failed queries',
             description: 'Queries per second that ended with an error.',
             queries: [{ expr: `rate(${of('starrocks_fe_query_err')}[$__rate_interval])`, legend: '{{host}}' }],
             unit: 'reqps',
           }),
-          lines({
+          timeSeriesPanel({
             title: 'Slow queries',
             description: 'One query in a hundred takes longer than this.',
             queries: [{ expr: of('starrocks_fe_query_latency_ms', { quantile: '0.99' }), legend: '{{host}}' }],
@@ -154,7 +154,7 @@ export function overview({ name, backup }: Cluster): string {
       {
         height: 8,
         panels: [
-          lines({
+          timeSeriesPanel({
             title: 'Loads',
             description: 'Transactions per second that became visible, and that failed.',
             queries: [
@@ -164,7 +164,7 @@ export function overview({ name, backup }: Cluster): string {
             unit: 'ops',
             colors: { loaded: 'green', failed: 'red' },
           }),
-          lines({
+          timeSeriesPanel({
             title: 'Fullest disks',
             description: 'The fullest disk of each BE, for the five fullest BEs. The data cache may take up to 90 %.',
             queries: [
@@ -176,12 +176,12 @@ export function overview({ name, backup }: Cluster): string {
             unit: 'percentunit',
             max: 1,
           }),
-          lines({
+          timeSeriesPanel({
             title: 'Routine loads',
             description: 'A paused routine load loads nothing until somebody resumes it.',
             queries: [
               {
-                expr: `max by (state) (${series('starrocks_fe_routine_load_jobs', { cluster: name }, ['state!~"STOPPED|CANCELLED"'])})`,
+                expr: `max by (state) (${seriesSelector('starrocks_fe_routine_load_jobs', { cluster: name }, ['state!~"STOPPED|CANCELLED"'])})`,
                 legend: '{{state}}',
               },
             ],

@@ -1,6 +1,6 @@
 /** Grafana dashboards and their panels, valid by Grafana's own schema (grafana/grafana-foundation-sdk, jsonschema/). */
 
-export interface Query {
+export interface PanelQuery {
   readonly expr: string;
   /** `{{label}}` stands for the value of a label. */
   readonly legend?: string;
@@ -11,7 +11,7 @@ export interface Panel {
   readonly title: string;
   /** Shown when the mouse is over the title. */
   readonly description: string;
-  readonly queries: readonly Query[];
+  readonly queries: readonly PanelQuery[];
   /** Prometheus answers with one value for each series, and not with their history. */
   readonly instant: boolean;
   readonly options: object;
@@ -19,7 +19,7 @@ export interface Panel {
   readonly transformations?: readonly object[];
 }
 
-interface Words {
+interface PanelTexts {
   readonly title: string;
   readonly description: string;
 }
@@ -27,17 +27,17 @@ interface Words {
 type Color = 'green' | 'yellow' | 'orange' | 'red' | 'blue' | 'gray';
 
 /** A coloured text that is shown instead of a value. */
-interface Word {
+interface ValueLabel {
   readonly text: string;
   readonly color: Color;
 }
 
-const UNKNOWN: Word = { text: 'Unknown', color: 'orange' };
+const UNKNOWN: ValueLabel = { text: 'Unknown', color: 'orange' };
 
 /** The value from which a number gets each colour. */
-type Steps = Readonly<Partial<Record<'yellow' | 'red', number>>>;
+type ColorThresholds = Readonly<Partial<Record<'yellow' | 'red', number>>>;
 
-const thresholds = ({ yellow, red }: Steps): object => ({
+const thresholds = ({ yellow, red }: ColorThresholds): object => ({
   mode: 'absolute',
   steps: [
     { value: null, color: 'green' },
@@ -52,14 +52,14 @@ const thresholds = ({ yellow, red }: Steps): object => ({
  * @param of.none the label for a missing value, which Grafana would otherwise show in green
  * @param of.words labels that replace certain values; they are shown without the unit
  */
-export function stat(
-  of: Words & {
-    readonly query: Query;
-    readonly steps?: Steps;
+export function statPanel(
+  of: PanelTexts & {
+    readonly query: PanelQuery;
+    readonly steps?: ColorThresholds;
     readonly unit?: string;
     readonly show?: 'value' | 'name';
-    readonly none?: Word;
-    readonly words?: Readonly<Record<number, Word>>;
+    readonly none?: ValueLabel;
+    readonly words?: Readonly<Record<number, ValueLabel>>;
   },
 ): Panel {
   const { title, description, query, steps = {}, unit = 'none', show = 'value', none = UNKNOWN, words = {} } = of;
@@ -110,9 +110,9 @@ const LEGENDS = {
  * Draws lines over time, from 0 up.
  * @param of.colors of the lines with these legends; Grafana chooses those of all others
  */
-export const lines = (
-  of: Words & {
-    readonly queries: readonly Query[];
+export const timeSeriesPanel = (
+  of: PanelTexts & {
+    readonly queries: readonly PanelQuery[];
     readonly unit: string;
     readonly max?: number;
     readonly colors?: Readonly<Record<string, Color>>;
@@ -159,9 +159,9 @@ interface Column {
  * @param of.columns by label
  * @param of.sortedBy the title of a column
  */
-export const labelTable = (
-  of: Words & {
-    readonly query: Query;
+export const labelTablePanel = (
+  of: PanelTexts & {
+    readonly query: PanelQuery;
     readonly columns: Readonly<Record<string, Column>>;
     readonly sortedBy: string;
     readonly none: string;
@@ -201,7 +201,7 @@ function columnOverride({ title, width, colors = {} }: Column): object {
  * Draws a bar for each series: green while it is 1, red while it is 0.
  * @param of.query must find something: Grafana shows "Data does not have a time field" otherwise, whatever noValue says
  */
-export const upAndDown = (of: Words & { readonly query: Query }): Panel => ({
+export const upDownTimelinePanel = (of: PanelTexts & { readonly query: PanelQuery }): Panel => ({
   type: 'state-timeline',
   title: of.title,
   description: of.description,

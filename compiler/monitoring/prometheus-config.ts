@@ -1,4 +1,4 @@
-import { NOTICE } from '../emit/notice.ts';
+import { GENERATED_NOTICE } from '../emit/notice.ts';
 import type { Cluster } from '../model/cluster.ts';
 
 const BY_HAND = `# To try it: prometheus --config.file=prometheus.yml
@@ -10,7 +10,7 @@ const BY_HAND = `# To try it: prometheus --config.file=prometheus.yml
  * @param alertmanager host and port of the Alertmanager that the deploy runs; null for the copy in monitoring/
  */
 export const prometheusConfig = ({ name, backup }: Cluster, alertmanager: string | null): string =>
-  `# ${NOTICE}
+  `# ${GENERATED_NOTICE}
 ${alertmanager === null ? BY_HAND : ''}global:
   evaluation_interval: 15s
 

@@ -5,7 +5,7 @@ const quoted = (text: string): string => JSON.stringify(text).replaceAll('$', '\
  * Renders a metric with its labels, for example `up{cluster="analytics", host="10.0.0.1"}`.
  * @param matchers further conditions in PromQL, for example `host=~"10.*"`
  */
-export const series = (
+export const seriesSelector = (
   metric: string,
   labels: Readonly<Record<string, string>>,
   matchers: readonly string[] = [],

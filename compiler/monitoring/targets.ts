@@ -1,14 +1,15 @@
 import { hostPort } from '../contract/address.ts';
-import { NOTICE } from '../emit/notice.ts';
-import { beName } from '../emit/service-folders.ts';
+import { GENERATED_NOTICE } from '../emit/notice.ts';
+import { beServiceName } from '../emit/service-folders.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
 
-const HEADER = `# ${NOTICE}
+const HEADER = `# ${GENERATED_NOTICE}
 # Every FE and BE, for file_sd_configs. Prometheus reads the file again whenever it changes.
 `;
 
 /** Returns monitoring/targets.yml. A target has two lines, so that a new machine is a small difference in git. */
-export const targets = (cluster: Cluster): string => `${HEADER}${cluster.hosts.flatMap(targetsOf(cluster)).join('')}`;
+export const prometheusTargets = (cluster: Cluster): string =>
+  `${HEADER}${cluster.hosts.flatMap(targetsOf(cluster)).join('')}`;
 
 const targetsOf =
   ({ name, fe_ports }: Cluster) =>
@@ -26,7 +27,7 @@ const targetsOf =
     const bes = host.be.map(({ index, ports }) =>
       target(host, ports.be_http_port, {
         ...common,
-        service: beName(index),
+        service: beServiceName(index),
         role: 'be',
         // The leader's metrics name a BE like this.
         backend: hostPort(host.address, ports.heartbeat_service_port),

@@ -3,21 +3,21 @@ import type { Host } from '../model/cluster.ts';
 
 export const monitoringKinds = ['prometheus', 'alertmanager', 'grafana'] as const satisfies MonitoringKind[];
 
-export const isMonitoring = (kind: ToolKind): boolean => monitoringKinds.some(one => one === kind);
+export const isMonitoringTool = (kind: ToolKind): boolean => monitoringKinds.some(one => one === kind);
 
 export const toolKinds = [...monitoringKinds, 'haproxy', 'keepalived'] as const satisfies ToolKind[];
 
 /** Returns the tools that the host runs beside FE and BE. */
-export const toolsOf = ({ monitoring, proxy }: Host): readonly ToolKind[] => [
+export const toolsOnHost = ({ monitoring, proxy }: Host): readonly ToolKind[] => [
   ...(monitoring === null ? [] : monitoringKinds),
   ...(proxy === null ? [] : (['haproxy'] as const)),
   ...(proxy === null || proxy.address === null ? [] : (['keepalived'] as const)),
 ];
 
 /** Name of a tool's service and of its container. */
-export const toolName = (kind: ToolKind): ToolName => `starrocks-${kind}`;
+export const toolServiceName = (kind: ToolKind): ToolName => `starrocks-${kind}`;
 
-export const ofEachMonitor = <T>(value: (kind: MonitoringKind) => T): Record<MonitoringKind, T> => ({
+export const mapMonitoringKinds = <T>(value: (kind: MonitoringKind) => T): Record<MonitoringKind, T> => ({
   prometheus: value('prometheus'),
   alertmanager: value('alertmanager'),
   grafana: value('grafana'),

@@ -1,73 +1,73 @@
-import { bracketed, hostPort } from '../contract/address.ts';
+import { bracketIpv6, hostPort } from '../contract/address.ts';
 import type { MonitoringKind, ToolName } from '../contract/cluster-json.ts';
-import { TOOL_DATA } from '../contract/tool-data.ts';
-import { type ComposeService, confined, logAndLabels, volumesOf } from '../emit/compose.ts';
-import { type MountedFile, mountedFile, textsAmong } from '../emit/mounted-file.ts';
-import { NOTICE } from '../emit/notice.ts';
-import type { Cluster, ContainerFile, Host, Monitoring } from '../model/cluster.ts';
-import { alerts } from './alerts.ts';
-import { nodes } from './nodes.ts';
-import { overview } from './overview.ts';
+import { TOOL_DATA_FOLDERS } from '../contract/tool-data.ts';
+import { type ComposeService, composeVolumes, confinedToolService, loggingAndLabels } from '../emit/compose.ts';
+import { embeddedFileMounts, type MountedFile, mountedFile } from '../emit/mounted-file.ts';
+import { GENERATED_NOTICE } from '../emit/notice.ts';
+import type { Cluster, ContainerFile, Host, MonitoringSettings } from '../model/cluster.ts';
+import { renderAlertRules } from './alerts.ts';
+import { nodesDashboard } from './nodes.ts';
+import { overviewDashboard } from './overview.ts';
 import { prometheusConfig } from './prometheus-config.ts';
-import { targets } from './targets.ts';
-import { monitoringKinds, toolName } from './tool-kinds.ts';
+import { prometheusTargets } from './targets.ts';
+import { monitoringKinds, toolServiceName } from './tool-kinds.ts';
 
 /** Returns the services of Prometheus, Alertmanager and Grafana; none except on the monitoring host. */
-export function toolServices({ address, monitoring }: Host): (readonly [ToolName, ComposeService])[] {
+export function monitoringServices({ address, monitoring }: Host): (readonly [ToolName, ComposeService])[] {
   if (monitoring === null) return [];
   const own = {
     prometheus: prometheus(address, monitoring),
     alertmanager: alertmanager(address, monitoring),
     grafana: grafana(address, monitoring),
   };
-  return monitoringKinds.map(kind => [toolName(kind), { ...shared(kind), ...own[kind] }]);
+  return monitoringKinds.map(kind => [toolServiceName(kind), { ...commonSettings(kind), ...own[kind] }]);
 }
 
-const shared = (kind: MonitoringKind): ComposeService => ({
-  ...confined(kind),
+const commonSettings = (kind: MonitoringKind): ComposeService => ({
+  ...confinedToolService(kind),
   // If the machine runs out of memory, the kernel kills these first, and not StarRocks.
   oom_score_adj: 1000,
   restart: 'unless-stopped',
   stop_grace_period: '60s',
-  ...logAndLabels(toolName(kind), kind.toUpperCase()),
+  ...loggingAndLabels(toolServiceName(kind), kind.toUpperCase()),
 });
 
-const dataOf = (kind: MonitoringKind): string => `./data/${kind}:${TOOL_DATA[kind]}`;
+const dataOf = (kind: MonitoringKind): string => `./data/${kind}:${TOOL_DATA_FOLDERS[kind]}`;
 
-const prometheus = (address: string, { ports, retention }: Monitoring): ComposeService => ({
+const prometheus = (address: string, { ports, retention }: MonitoringSettings): ComposeService => ({
   command: [
     '--config.file=/etc/prometheus/prometheus.yml',
     // New rules and targets need no restart.
     '--config.auto-reload',
-    `--storage.tsdb.path=${TOOL_DATA.prometheus}`,
+    `--storage.tsdb.path=${TOOL_DATA_FOLDERS.prometheus}`,
     `--storage.tsdb.retention.time=${retention}`,
     ...listen(address, ports.prometheus),
   ],
   volumes: ['./conf/prometheus:/etc/prometheus:ro', dataOf('prometheus')],
 });
 
-const alertmanager = (address: string, monitoring: Monitoring): ComposeService => ({
+const alertmanager = (address: string, monitoring: MonitoringSettings): ComposeService => ({
   command: [
     `--config.file=${CONFIG}`,
-    `--storage.path=${TOOL_DATA.alertmanager}`,
+    `--storage.path=${TOOL_DATA_FOLDERS.alertmanager}`,
     // Turn off clustering: there is only one Alertmanager.
     '--cluster.listen-address=',
     ...listen(address, monitoring.ports.alertmanager),
   ],
-  volumes: [...volumesOf(alertmanagerFiles(monitoring)), dataOf('alertmanager')],
+  volumes: [...composeVolumes(alertmanagerFiles(monitoring)), dataOf('alertmanager')],
 });
 
 const CONFIG = '/etc/alertmanager/alertmanager.yml';
 
 /** Tells whether cluster.yaml says who gets the alerts. */
-export const sendsAlerts = ({ alertmanager_files }: Monitoring): boolean =>
+export const sendsAlerts = ({ alertmanager_files }: MonitoringSettings): boolean =>
   alertmanager_files.some(({ target }) => target === CONFIG);
 
-const alertmanagerFiles = (monitoring: Monitoring): readonly ContainerFile[] =>
-  sendsAlerts(monitoring) ? monitoring.alertmanager_files : [SILENT, ...monitoring.alertmanager_files];
+const alertmanagerFiles = (monitoring: MonitoringSettings): readonly ContainerFile[] =>
+  sendsAlerts(monitoring) ? monitoring.alertmanager_files : [NO_RECEIVER_CONFIG, ...monitoring.alertmanager_files];
 
 /** Alertmanager does not start without a receiver. */
-const SILENT: ContainerFile = {
+const NO_RECEIVER_CONFIG: ContainerFile = {
   target: CONFIG,
   source: './files/alertmanager/conf/alertmanager.yml',
   text: `# Nobody gets the alerts: cluster.yaml has no alertmanager.yml under \`monitoring.alertmanager_files\`.
@@ -85,10 +85,10 @@ const listen = (address: string, port: number): string[] => [
   `--web.external-url=http://${hostPort(address, port)}/`,
 ];
 
-const grafana = (address: string, { ports }: Monitoring): ComposeService => ({
+const grafana = (address: string, { ports }: MonitoringSettings): ComposeService => ({
   environment: Object.entries({
     GF_SERVER_HTTP_ADDR: address,
-    GF_SERVER_DOMAIN: bracketed(address),
+    GF_SERVER_DOMAIN: bracketIpv6(address),
     GF_SERVER_HTTP_PORT: `${ports.grafana}`,
     GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: `${PROVISIONING}/dashboards/overview.json`,
     // Docker passes the machine's HTTP proxy to every container, and that proxy may not reach this address.
@@ -118,27 +118,27 @@ const PROVISIONING = '/etc/grafana/provisioning';
  * Returns the files that these containers mount. A file without a service is read again whenever it changes, so it
  * restarts nothing.
  */
-export function toolFiles(cluster: Cluster, { address, monitoring }: Host): MountedFile[] {
+export function monitoringMounts(cluster: Cluster, { address, monitoring }: Host): MountedFile[] {
   if (monitoring === null) return [];
   const { ports } = monitoring;
 
   return [
     mountedFile('conf/prometheus/prometheus.yml', prometheusConfig(cluster, hostPort(address, ports.alertmanager))),
-    mountedFile('conf/prometheus/targets.yml', targets(cluster)),
-    mountedFile('conf/prometheus/alerts.yml', alerts(cluster)),
-    ...textsAmong(alertmanagerFiles(monitoring), 'starrocks-alertmanager'),
+    mountedFile('conf/prometheus/targets.yml', prometheusTargets(cluster)),
+    mountedFile('conf/prometheus/alerts.yml', renderAlertRules(cluster)),
+    ...embeddedFileMounts(alertmanagerFiles(monitoring), 'starrocks-alertmanager'),
     mountedFile(
       'conf/grafana/datasources/prometheus.yml',
       dataSource(`http://${hostPort(address, ports.prometheus)}`),
       'starrocks-grafana',
     ),
     mountedFile('conf/grafana/dashboards/starrocks.yml', PROVIDER, 'starrocks-grafana'),
-    mountedFile('conf/grafana/dashboards/overview.json', overview(cluster)),
-    mountedFile('conf/grafana/dashboards/nodes.json', nodes(cluster)),
+    mountedFile('conf/grafana/dashboards/overview.json', overviewDashboard(cluster)),
+    mountedFile('conf/grafana/dashboards/nodes.json', nodesDashboard(cluster)),
   ];
 }
 
-const dataSource = (url: string): string => `# ${NOTICE}
+const dataSource = (url: string): string => `# ${GENERATED_NOTICE}
 apiVersion: 1
 datasources:
   - name: Prometheus
@@ -149,7 +149,7 @@ datasources:
     jsonData: { timeInterval: 15s }
 `;
 
-const PROVIDER = `# ${NOTICE}
+const PROVIDER = `# ${GENERATED_NOTICE}
 apiVersion: 1
 providers:
   - name: StarRocks

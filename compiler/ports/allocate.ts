@@ -1,15 +1,15 @@
 import type { BeIndex, BePorts, FePorts } from '../contract/cluster-json.ts';
-import { capital } from '../diagnostics/capital.ts';
-import type { Finding } from '../diagnostics/finding.ts';
+import { capitalize } from '../diagnostics/capital.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
 import { uniqueBy } from '../diagnostics/unique.ts';
-import type { Placed, Span } from '../source/span.ts';
-import { isClientPort } from './client-ports.ts';
+import type { Located, Span } from '../source/span.ts';
+import { isEphemeralPort } from './client-ports.ts';
 import { type BePortName, beLabel, bePortNames, defaultPort, type FePortName, fePortNames } from './names.ts';
-import { type Allocations, beKey } from './previous.ts';
+import { beInstanceKey, type PreviousPorts } from './previous.ts';
 
 /** The ports in cluster.yaml, without any defaults. */
 export interface PortRequest {
-  readonly fe: Partial<Record<FePortName, Placed<number> | undefined>>;
+  readonly fe: Partial<Record<FePortName, Located<number> | undefined>>;
   readonly hosts: readonly HostRequest[];
 }
 
@@ -18,27 +18,27 @@ interface HostRequest {
   readonly at: Span;
   readonly carriesFe: boolean;
   /** Ports that only fe.conf opens, by name. */
-  readonly fe_conf_ports: Readonly<Record<string, Placed<number>>>;
+  readonly fe_conf_ports: Readonly<Record<string, Located<number>>>;
   /** Ports of Prometheus, Alertmanager and Grafana by name; empty on a host without them. */
-  readonly monitoring_ports: Readonly<Record<string, Placed<number>>>;
+  readonly monitoring_ports: Readonly<Record<string, Located<number>>>;
   /** Ports of HAProxy by name; empty on a host without it. */
-  readonly proxy_ports: Readonly<Record<string, Placed<number>>>;
+  readonly proxy_ports: Readonly<Record<string, Located<number>>>;
   readonly be: readonly InstanceRequest[];
 }
 
 interface InstanceRequest {
   readonly index: BeIndex;
   readonly at: Span;
-  readonly ports: Partial<Record<BePortName, Placed<number> | undefined>>;
+  readonly ports: Partial<Record<BePortName, Located<number> | undefined>>;
   /** Ports that only be.conf opens, by name. */
-  readonly conf_ports: Readonly<Record<string, Placed<number>>>;
+  readonly conf_ports: Readonly<Record<string, Located<number>>>;
 }
 
-export interface PortAnswer {
+export interface AllocatedPorts {
   readonly fe: FePorts;
   /** For each host of the request, in its order: the ports of each of its BEs, in that order. */
   readonly be: readonly (readonly BePorts[])[];
-  readonly findings: readonly Finding[];
+  readonly findings: readonly SourceFinding[];
 }
 
 /** A port of a machine, and the service that uses it. */
@@ -58,8 +58,8 @@ interface Claim {
  * other collision is an error. The result is stable: with this answer as `previous`, the next answer is the same, even
  * with fewer instances.
  */
-export function allocatePorts(request: PortRequest, previous: Allocations): PortAnswer {
-  const findings: Finding[] = [];
+export function allocatePorts(request: PortRequest, previous: PreviousPorts): AllocatedPorts {
+  const findings: SourceFinding[] = [];
   const fe = portsOfFes(request, previous);
   const be = request.hosts.map(host => allocateHost(host, fe, previous, findings));
   const first = request.hosts.find(({ carriesFe }) => carriesFe);
@@ -69,7 +69,7 @@ export function allocatePorts(request: PortRequest, previous: Allocations): Port
 
 type FeClaim = Omit<Claim, 'at'> & { readonly name: FePortName; readonly at: Span | null };
 
-function portsOfFes(request: PortRequest, previous: Allocations): FeClaim[] {
+function portsOfFes(request: PortRequest, previous: PreviousPorts): FeClaim[] {
   return fePortNames.map(name => {
     const written = request.fe[name];
     if (written !== undefined) return { port: written.value, name, owner: 'the FE', origin: 'written', at: written.at };
@@ -80,7 +80,7 @@ function portsOfFes(request: PortRequest, previous: Allocations): FeClaim[] {
 }
 
 /** Reports collisions among the FE's own ports for one host only, because they are the same on every host. */
-function collisionsOfFes(fe: readonly FeClaim[], { address, at }: HostRequest): Finding[] {
+function collisionsOfFes(fe: readonly FeClaim[], { address, at }: HostRequest): SourceFinding[] {
   const claims = fe.map((claim): Claim => ({ ...claim, at: claim.at ?? at }));
   return claims.flatMap((claim, index) => {
     const other = claims.slice(0, index).find(({ port }) => port === claim.port);
@@ -89,20 +89,20 @@ function collisionsOfFes(fe: readonly FeClaim[], { address, at }: HostRequest): 
 }
 
 /** Keeps the first of several equal findings, because a port in `defaults` causes the same collision on every host. */
-const distinct = (findings: readonly Finding[]): Finding[] =>
+const distinct = (findings: readonly SourceFinding[]): SourceFinding[] =>
   uniqueBy(findings, ({ code, at, message }) => `${code} ${at.start} ${message.replace(/^On \S+ /, '')}`);
 
 function allocateHost(
   host: HostRequest,
   fe: readonly FeClaim[],
-  previous: Allocations,
-  findings: Finding[],
+  previous: PreviousPorts,
+  findings: SourceFinding[],
 ): BePorts[] {
   const taken = new Map<number, Claim>();
   const claim = (next: Claim): void => {
     const first = taken.get(next.port);
     if (first === undefined) taken.set(next.port, next);
-    else if (!isOfFes(first) || !isOfFes(next)) findings.push(collision(host.address, first, next));
+    else if (!isStandardFePort(first) || !isStandardFePort(next)) findings.push(collision(host.address, first, next));
   };
   if (host.carriesFe) {
     for (const port of fe) claim({ ...port, at: port.at ?? host.at });
@@ -132,13 +132,14 @@ function allocateHost(
 }
 
 /** Whether the claim is one of the FE's standard ports. `collisionsOfFes` reports collisions among those. */
-const isOfFes = ({ owner, name }: Claim): boolean => owner === 'the FE' && fePortNames.some(port => port === name);
+const isStandardFePort = ({ owner, name }: Claim): boolean =>
+  owner === 'the FE' && fePortNames.some(port => port === name);
 
 const confClaims = (ports: InstanceRequest['conf_ports'], owner: string): Claim[] =>
   Object.entries(ports).map(([name, { value, at }]) => ({ port: value, name, owner, origin: 'written', at }));
 
-function fixedPorts(address: string, instance: InstanceRequest, previous: Allocations): Claim[] {
-  const before = previous.be.get(beKey(address, instance.index)) ?? {};
+function fixedPorts(address: string, instance: InstanceRequest, previous: PreviousPorts): Claim[] {
+  const before = previous.be.get(beInstanceKey(address, instance.index)) ?? {};
   return bePortNames.flatMap((name): Claim[] => {
     const written = instance.ports[name];
     const owner = beLabel(instance.index);
@@ -150,7 +151,7 @@ function fixedPorts(address: string, instance: InstanceRequest, previous: Alloca
 
 function nextFree(from: number, taken: ReadonlyMap<number, unknown>, avoided: ReadonlySet<number>): number {
   let port = from;
-  while (taken.has(port) || avoided.has(port) || isClientPort(port)) port += 1;
+  while (taken.has(port) || avoided.has(port) || isEphemeralPort(port)) port += 1;
   return port;
 }
 
@@ -164,7 +165,7 @@ function recordOf<Name extends FePortName | BePortName>(
 
 const origins = { written: '', allocated: ', as allocated before', default: ', the default' } as const;
 
-function collision(address: string, first: Claim, second: Claim): Finding {
+function collision(address: string, first: Claim, second: Claim): SourceFinding {
   // Point to a port that the user wrote, and to the later one if both are in the file: only these can be changed there.
   const swap = first.origin === 'written' && (second.origin !== 'written' || first.at.start > second.at.start);
   const [culprit, other] = swap ? [first, second] : [second, first];
@@ -188,12 +189,12 @@ function hintFor(culprit: Claim, { at, port }: Claim): string {
   return 'Give one of them another port.';
 }
 
-function movedPorts(address: string, { index, at }: InstanceRequest, moved: readonly Claim[]): Finding {
+function movedPorts(address: string, { index, at }: InstanceRequest, moved: readonly Claim[]): SourceFinding {
   const ports = moved.map(({ name, port }) => `\`${name}\` ${port}`).join(', ');
   return {
     code: 'N_PORT_MOVED',
     at,
-    message: `${capital(beLabel(index))} of ${address} gets ${ports}: the default is taken.`,
+    message: `${capitalize(beLabel(index))} of ${address} gets ${ports}: the default is taken.`,
     hint: 'generated/cluster.json keeps the ports from now on; to choose others, write them under `ports`.',
   };
 }

@@ -1,7 +1,7 @@
 import { isMap, isPair, isScalar, isSeq, type Node, type Pair, parseDocument, type YAMLMap, type YAMLSeq } from 'yaml';
 import type { BeIndex, BePorts, FePorts } from '../contract/cluster-json.ts';
-import { oldNameOf } from '../rules/renamed-keys.ts';
-import { type Edit, edited } from '../source/edit.ts';
+import { legacyPortName } from '../rules/renamed-keys.ts';
+import { applyEdits, type TextEdit } from '../source/edit.ts';
 
 /** Ports to write into cluster.yaml: those of all FEs, and those of BE instances. */
 export interface WantedPorts {
@@ -23,9 +23,9 @@ class Unplaceable extends Error {}
 export function rewritePorts(text: string, wanted: WantedPorts): { text: string; unplaced: string[] } {
   const root = parseDocument(text, { version: '1.2' }).contents;
   if (!isMap(root)) return { text, unplaced: ['defaults', ...wanted.be.map(({ address }) => address)] };
-  const edits: Edit[] = [];
+  const edits: TextEdit[] = [];
   const unplaced: string[] = [];
-  const attempt = (where: string, edit: () => Edit[]): void => {
+  const attempt = (where: string, edit: () => TextEdit[]): void => {
     try {
       edits.push(...edit());
     } catch (error) {
@@ -39,7 +39,7 @@ export function rewritePorts(text: string, wanted: WantedPorts): { text: string;
   const entries = new Map((isSeq(hosts) ? hosts.items : []).toReversed().map(item => [addressOf(item), item]));
   for (const [address, tree] of treesByAddress(wanted))
     attempt(address, () => editHost(root, entries.get(address), address, tree, text));
-  return { text: edited(text, edits), unplaced };
+  return { text: applyEdits(text, edits), unplaced };
 }
 
 function treesByAddress(wanted: WantedPorts): Map<string, { [key: string]: Tree }> {
@@ -66,7 +66,13 @@ function treesByAddress(wanted: WantedPorts): Map<string, { [key: string]: Tree 
 const instancesOf = (be: Tree | undefined): ReadonlyMap<number, Tree> =>
   typeof be === 'object' && 'instances' in be && be['instances'] instanceof Map ? be['instances'] : new Map();
 
-function editHost(root: YAMLMap, entry: unknown, address: string, tree: { [key: string]: Tree }, text: string): Edit[] {
+function editHost(
+  root: YAMLMap,
+  entry: unknown,
+  address: string,
+  tree: { [key: string]: Tree },
+  text: string,
+): TextEdit[] {
   // A new `be.instances` at the host would hide the list in `defaults`, with its storage folders.
   const defaults = valueAt(root, 'defaults');
   const be = isMap(entry) ? valueAt(entry, 'be') : undefined;
@@ -85,11 +91,11 @@ function addressOf(item: unknown): unknown {
 }
 
 /** @param after the key below which a new entry of a block mapping goes; by default it goes to the end */
-function overlay(map: YAMLMap, tree: { readonly [key: string]: Tree }, text: string, after?: string): Edit[] {
-  const edits: Edit[] = [];
+function overlay(map: YAMLMap, tree: { readonly [key: string]: Tree }, text: string, after?: string): TextEdit[] {
+  const edits: TextEdit[] = [];
   const missing: [string, Tree][] = [];
   for (const [key, value] of Object.entries(tree)) {
-    const pair = pairOf(map, key) ?? pairOf(map, oldNameOf(key) ?? key);
+    const pair = pairOf(map, key) ?? pairOf(map, legacyPortName(key) ?? key);
     if (pair === undefined) missing.push([key, value]);
     else edits.push(...replace(pair, value, text));
   }
@@ -97,7 +103,7 @@ function overlay(map: YAMLMap, tree: { readonly [key: string]: Tree }, text: str
   return edits;
 }
 
-function replace(pair: Pair, value: Tree, text: string): Edit[] {
+function replace(pair: Pair, value: Tree, text: string): TextEdit[] {
   const node = pair.value;
   if (isMap(node) && typeof value === 'object' && !(value instanceof Map)) return overlay(node, asRecord(value), text);
   if (isSeq(node) && value instanceof Map) return overlayList(node, value, text);
@@ -110,8 +116,8 @@ function replace(pair: Pair, value: Tree, text: string): Edit[] {
 
 const asRecord = (value: object): { readonly [key: string]: Tree } => value as { readonly [key: string]: Tree };
 
-function overlayList(list: YAMLSeq, wanted: ReadonlyMap<number, Tree>, text: string): Edit[] {
-  const edits: Edit[] = [];
+function overlayList(list: YAMLSeq, wanted: ReadonlyMap<number, Tree>, text: string): TextEdit[] {
+  const edits: TextEdit[] = [];
   const added: string[] = [];
   const last = Math.max(...wanted.keys());
   for (let index = 0; index <= last; index += 1) {
@@ -125,7 +131,7 @@ function overlayList(list: YAMLSeq, wanted: ReadonlyMap<number, Tree>, text: str
   return edits;
 }
 
-function insertEntries(map: YAMLMap, entries: readonly [string, Tree][], text: string, after?: string): Edit {
+function insertEntries(map: YAMLMap, entries: readonly [string, Tree][], text: string, after?: string): TextEdit {
   const written = entries.map(([key, value]) => `${key}: ${flow(value)}`);
   const [first] = map.items;
   if (map.flow === true || first === undefined) return insertFlow(map, written, text);
@@ -133,7 +139,7 @@ function insertEntries(map: YAMLMap, entries: readonly [string, Tree][], text: s
   return insertLines(endOfPair(previous), columnOf(rangeOf(first.key)[0], text), written, text);
 }
 
-function insertItems(list: YAMLSeq, items: readonly string[], text: string): Edit {
+function insertItems(list: YAMLSeq, items: readonly string[], text: string): TextEdit {
   const last = list.items.at(-1);
   if (list.flow === true || last === undefined) return insertFlow(list, items, text);
   const dash = text.lastIndexOf('-', rangeOf(list.items[0])[0]);
@@ -146,7 +152,7 @@ function insertItems(list: YAMLSeq, items: readonly string[], text: string): Edi
 }
 
 /** Inserts after the last element, or between the brackets of an empty collection. */
-function insertFlow(collection: YAMLMap | YAMLSeq, written: readonly string[], text: string): Edit {
+function insertFlow(collection: YAMLMap | YAMLSeq, written: readonly string[], text: string): TextEdit {
   const close = rangeOf(collection)[1] - 1;
   const last = collection.items.at(-1);
   if (last === undefined) return { from: close, to: close, text: ` ${written.join(', ')} ` };
@@ -157,7 +163,7 @@ function insertFlow(collection: YAMLMap | YAMLSeq, written: readonly string[], t
 }
 
 /** Inserts new lines below the line that holds `end`, so that a comment on that line stays there. */
-function insertLines(end: number, column: number, written: readonly string[], text: string): Edit {
+function insertLines(end: number, column: number, written: readonly string[], text: string): TextEdit {
   const newline = text.includes('\r\n') ? '\r\n' : '\n';
   const lines = written.map(line => `${' '.repeat(column)}${line}`).join(newline);
   if (text.charAt(end - 1) === '\n') return { from: end, to: end, text: `${lines}${newline}` };

@@ -1,6 +1,6 @@
 import { compareReleases, isAtLeast, knownSeries, seriesOf } from './order.ts';
-import { lowestWayBack } from './path.ts';
-import { SERIES } from './release-table.ts';
+import { lowestDowngradeTarget } from './path.ts';
+import { RELEASE_SERIES } from './release-table.ts';
 
 /** Returns a sentence about a newer patch of the same series, or about the end of the series, or nothing. */
 export function patchAdvice(release: string): string[] {
@@ -14,7 +14,7 @@ export function patchAdvice(release: string): string[] {
         ]
       : [];
   }
-  const next = SERIES[SERIES.indexOf(series) + 1]?.name;
+  const next = RELEASE_SERIES[RELEASE_SERIES.indexOf(series) + 1]?.name;
   const last = newer ? `its last patch is ${series.newest}` : 'this is its last patch';
   return [`StarRocks ${series.name} gets no more fixes (${last}, of ${series.date}); the next series is ${next}.`];
 }
@@ -22,8 +22,8 @@ export function patchAdvice(release: string): string[] {
 /**
  * Returns a warning if nobody can undo the upgrade once an FE runs the newer release, or null if there is a way back.
  */
-export function wayBackAdvice(from: string, to: string): string | null {
-  const lowest = lowestWayBack(from, to);
+export function downgradeWarning(from: string, to: string): string | null {
+  const lowest = lowestDowngradeTarget(from, to);
   if (lowest === null) return null;
   const newest = knownSeries(from)?.newest;
   const known = newest !== undefined && isAtLeast(newest, lowest);

@@ -1,5 +1,5 @@
 import names from './conf-names.json' with { type: 'json' };
-import { everyDefault, FE_KEYS } from './fe-default.ts';
+import { FE_CONF_KEYS, feDefaultsOfAllSeries } from './fe-default.ts';
 
 /** The keys of cluster.yaml that hold the lines of a conf file. */
 export type ConfFile = 'fe_conf' | 'be_conf';
@@ -15,8 +15,8 @@ const bitsOfBe: ReadonlyMap<string, bigint> = new Map([
  * Every key that fe.conf and be.conf have had since 3.3, and every variable of SQL sessions (Config.java, config.h and
  * SessionVariable.java, up to 4.2). Patch releases bring new keys, so a name that is missing here may still be right.
  */
-export const confNames: Readonly<Record<ConfFile, ReadonlySet<string>>> = {
-  fe_conf: new Set([...FE_KEYS, ...names.fe]),
+export const knownConfKeys: Readonly<Record<ConfFile, ReadonlySet<string>>> = {
+  fe_conf: new Set([...FE_CONF_KEYS, ...names.fe]),
   be_conf: new Set([...bitsOfBe.keys(), ...names.be_numbers, ...names.be_truths, ...names.be_others]),
 };
 
@@ -24,44 +24,49 @@ export const confNames: Readonly<Record<ConfFile, ReadonlySet<string>>> = {
 export const sessionVariables: ReadonlySet<string> = new Set(names.session);
 
 /** The kinds of values that StarRocks reads in its own way. `memory` is `10G` or a percentage. */
-export type ConfKind = 'truth' | 'whole' | 'number' | 'memory';
+export type ConfValueKind = 'truth' | 'whole' | 'number' | 'memory';
 
 /** Hours of the day, which the FE reads as text. */
-const texts = new Set(['consistency_check_start_time', 'consistency_check_end_time']);
+const FE_TEXT_KEYS = new Set(['consistency_check_start_time', 'consistency_check_end_time']);
 
-const feKinds: readonly (readonly [ConfKind, RegExp])[] = [
+const feKinds: readonly (readonly [ConfValueKind, RegExp])[] = [
   ['truth', /^(true|false)$/],
   ['whole', /^-?\d+$/],
   ['number', /^-?\d+(\.\d+)?$/],
 ];
 
-const ofBe = { numbers: new Set(names.be_numbers), truths: new Set(names.be_truths), others: new Set(names.be_others) };
+const BE_KEYS_BY_TYPE = {
+  numbers: new Set(names.be_numbers),
+  truths: new Set(names.be_truths),
+  others: new Set(names.be_others),
+};
 
 /**
  * Returns the kind of a key's values, or undefined if the key takes any text or is unknown. Sources: the defaults of an
  * FE, and the types and names in config.h.
  */
-export function confKind(file: ConfFile, name: string): ConfKind | undefined {
+export function confValueKind(file: ConfFile, name: string): ConfValueKind | undefined {
   if (file === 'fe_conf') {
-    const byDefault = texts.has(name) ? [] : everyDefault(name);
+    const byDefault = FE_TEXT_KEYS.has(name) ? [] : feDefaultsOfAllSeries(name);
     return byDefault.length === 0 ? undefined : feKinds.find(([, form]) => byDefault.every(one => form.test(one)))?.[0];
   }
   if (bitsOfBe.has(name)) return 'whole';
-  if (ofBe.truths.has(name)) return 'truth';
-  if (ofBe.numbers.has(name)) return /(?<!^starlet_.*)_(percent|num|count|bytes|port)$/.test(name) ? 'whole' : 'number';
-  if (!ofBe.others.has(name)) return undefined;
+  if (BE_KEYS_BY_TYPE.truths.has(name)) return 'truth';
+  if (BE_KEYS_BY_TYPE.numbers.has(name))
+    return /(?<!^starlet_.*)_(percent|num|count|bytes|port)$/.test(name) ? 'whole' : 'number';
+  if (!BE_KEYS_BY_TYPE.others.has(name)) return undefined;
   if (/^(datacache|block_cache)_(disk|mem)_size$|^storage_page_cache_limit$/.test(name)) return 'memory';
   return /^(enable|disable|ignore)_|_enabled?$/.test(name) ? 'truth' : undefined;
 }
 
-const ofJavaInt: ReadonlySet<string> = new Set(names.fe_int);
+const FE_INT32_KEYS: ReadonlySet<string> = new Set(names.fe_int);
 
 /**
  * Returns the largest integer that a node accepts for a key. The FE's types come from the column `Type` that real FEs
  * of 4.1 and 4.2 show.
  */
-export function largestOf(file: ConfFile, name: string): bigint {
-  const bits = file === 'be_conf' ? (bitsOfBe.get(name) ?? 64n) : ofJavaInt.has(name) ? 32n : 64n;
+export function maxConfInteger(file: ConfFile, name: string): bigint {
+  const bits = file === 'be_conf' ? (bitsOfBe.get(name) ?? 64n) : FE_INT32_KEYS.has(name) ? 32n : 64n;
   return 2n ** (bits - 1n) - 1n;
 }
 
@@ -69,4 +74,4 @@ export function largestOf(file: ConfFile, name: string): bigint {
  * Keys for which an FE does not start with any value but `true` or `false` (ConfigBase.validateConfValue). For other
  * boolean keys it reads such a value as false.
  */
-export const onlyTrueOrFalse: ReadonlySet<string> = new Set(['http_request_ssl_verification_required']);
+export const STRICT_BOOLEAN_KEYS: ReadonlySet<string> = new Set(['http_request_ssl_verification_required']);

@@ -1,6 +1,6 @@
 import defaults from './fe-defaults.json' with { type: 'json' };
 import { isAtLeast, seriesOf } from './order.ts';
-import { SERIES } from './release-table.ts';
+import { RELEASE_SERIES } from './release-table.ts';
 
 /**
  * Default of each key of fe.conf, as ADMIN SHOW FRONTEND CONFIG prints it (Config.java of 2.5 to 3.5, FEs of 4.1 and 4.2). An
@@ -9,21 +9,21 @@ import { SERIES } from './release-table.ts';
  */
 const table: Readonly<Record<string, string | Readonly<Record<string, string>>>> = defaults;
 
-export const FE_KEYS: readonly string[] = Object.keys(table);
+export const FE_CONF_KEYS: readonly string[] = Object.keys(table);
 
 const entryOf = (name: string) => (Object.hasOwn(table, name) ? table[name] : undefined);
 
 /** Returns the defaults that a key has had in any series; none for a key that is not known. */
-export function everyDefault(name: string): string[] {
+export function feDefaultsOfAllSeries(name: string): string[] {
   const known = entryOf(name) ?? {};
   return typeof known === 'string' ? [known] : Object.values(known);
 }
 
 /** Whether an FE derives the default of this key from its machine. */
-export const isDerived = (name: string): boolean => entryOf(name) === '*';
+export const isDerivedFromMachine = (name: string): boolean => entryOf(name) === '*';
 
 /** The only series whose defaults were not checked: a default that is new in 4.1 may already be new in 4.0. */
-const UNREAD = '4.0';
+const UNVERIFIED_SERIES = '4.0';
 
 /**
  * Tells whether the value is the default of an FE of this release.
@@ -44,10 +44,10 @@ function defaultOf(name: string, release: string): string | null {
   const known = entryOf(name);
   if (known === undefined || known === '*') return null;
   if (typeof known === 'string') return known;
-  const changes = SERIES.filter(series => known[series.name] !== undefined);
+  const changes = RELEASE_SERIES.filter(series => known[series.name] !== undefined);
   const last = changes.findLast(({ name: since }) => isAtLeast(release, `${since}.0`)) ?? changes[0];
   const next = last === undefined ? undefined : changes[changes.indexOf(last) + 1];
-  if (seriesOf(release) === UNREAD && next?.name === '4.1') return null;
+  if (seriesOf(release) === UNVERIFIED_SERIES && next?.name === '4.1') return null;
   return last === undefined ? null : (known[last.name] ?? '');
 }
 

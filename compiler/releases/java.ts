@@ -1,21 +1,21 @@
-import { nearest } from '../diagnostics/nearest.ts';
+import { nearestMatch } from '../diagnostics/nearest.ts';
 import options from './jvm-options.json' with { type: 'json' };
 import { knownSeries } from './order.ts';
-import { SERIES } from './release-table.ts';
+import { RELEASE_SERIES } from './release-table.ts';
 
 /** Returns the major version of the JDK in the images of a release. A series newer than the table has the newest. */
-export const javaOf = (release: string): number => (knownSeries(release) ?? SERIES.at(-1))?.java ?? 0;
+export const javaVersionOf = (release: string): number => (knownSeries(release) ?? RELEASE_SERIES.at(-1))?.java ?? 0;
 
 /**
  * How a JVM takes an option. `-`: it refuses it. `d`, `e`: only behind the option that unlocks diagnostic or
  * experimental ones. `p`: always, though it may ignore it with a warning.
  */
-type Taken = '-' | 'd' | 'e' | 'p';
+type JvmSupport = '-' | 'd' | 'e' | 'p';
 
 interface Option {
   /** `b`: with `+` or `-` before the name. `n`, `f`, `s`: with a whole number, a fraction or a text behind it. */
   readonly form: string;
-  readonly taken: Readonly<Record<number, Taken>>;
+  readonly taken: Readonly<Record<number, JvmSupport>>;
 }
 
 /**
@@ -25,7 +25,7 @@ interface Option {
 const known: ReadonlyMap<string, Option> = new Map(
   Object.entries(options).flatMap(([key, names]) => {
     const [form = '', ...taken] = key;
-    const [eleven, seventeen, twentyOne] = taken as Taken[];
+    const [eleven, seventeen, twentyOne] = taken as JvmSupport[];
     const option: Option = { form, taken: { 11: eleven ?? 'p', 17: seventeen ?? 'p', 21: twentyOne ?? 'p' } };
     return names.map(name => [name, option] as const);
   }),
@@ -33,7 +33,7 @@ const known: ReadonlyMap<string, Option> = new Map(
 
 const UNLOCK = { d: '-XX:+UnlockDiagnosticVMOptions', e: '-XX:+UnlockExperimentalVMOptions' } as const;
 
-export interface Objection {
+export interface JvmOptionProblem {
   readonly option: string;
   /**
    * `unknown`: this version of Java does not have the option, and another one has. `strange`: we know no version that
@@ -45,22 +45,22 @@ export interface Objection {
 }
 
 /** Returns those options with which a JVM of this major version does not start, in their order. */
-export function objections(written: readonly string[], java: number): Objection[] {
+export function jvmOptionProblems(written: readonly string[], java: number): JvmOptionProblem[] {
   const ignores = written.includes('-XX:+IgnoreUnrecognizedVMOptions');
   return written.flatMap((option, position) => {
-    const found = objection(option, java, written.slice(0, position));
+    const found = jvmOptionProblem(option, java, written.slice(0, position));
     return found === null || (ignores && found.kind !== 'refused') ? [] : [{ option, ...found }];
   });
 }
 
-type Found = Omit<Objection, 'option'> | null;
+type Found = Omit<JvmOptionProblem, 'option'> | null;
 
-function objection(option: string, java: number, before: readonly string[]): Found {
+function jvmOptionProblem(option: string, java: number, before: readonly string[]): Found {
   const [, sign = '', name = '', value] = /^-XX:([+-]?)(\w+)(?:=(.*))?$/.exec(option) ?? [];
-  if (name === '') return goneSince9(option) ?? size(option) ?? securityManager(option, java);
+  if (name === '') return removedInJava9(option) ?? size(option) ?? securityManager(option, java);
   const there = known.get(name);
   if (there === undefined) {
-    const near = nearest(name, [...known.keys()], 2);
+    const near = nearestMatch(name, [...known.keys()], 2);
     return { kind: 'strange', instead: near === undefined ? [] : [option.replace(name, near)] };
   }
   const taken = there.taken[java] ?? 'p';
@@ -93,7 +93,7 @@ function size(option: string): Found {
   return name === '' || NUMBER.test(value) ? null : { kind: 'refused', instead: [`${name}${plainSize(value)}`] };
 }
 
-function goneSince9(option: string): Found {
+function removedInJava9(option: string): Found {
   if (/^-(Xincgc|d32|d64)$/.test(option)) return { kind: 'unknown', instead: [] };
   return /^-(Djava\.(ext|endorsed)\.dirs=|Xbootclasspath\/p:)/.test(option) ? { kind: 'refused', instead: [] } : null;
 }

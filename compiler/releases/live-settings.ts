@@ -11,10 +11,10 @@ type Groups<Of> = Readonly<Record<string, Of>>;
 const fe: Groups<readonly string[]> = table.fe;
 const be: Groups<Readonly<Record<string, string>>> = table.be;
 
-export type Node = 'fe' | 'be';
+export type FeOrBe = 'fe' | 'be';
 
 /** StarRocks accepts these while it runs, but a restart gives another result. */
-const NEEDS_START: Readonly<Record<Node, ReadonlySet<string>>> = {
+const NEEDS_RESTART: Readonly<Record<FeOrBe, ReadonlySet<string>>> = {
   fe: new Set([
     // The FE reads them only when it starts.
     ...['access_control', 'arrow_max_service_task_threads_num', 'arrow_token_cache_expire_second'],
@@ -55,7 +55,7 @@ const NEEDS_START: Readonly<Record<Node, ReadonlySet<string>>> = {
 const VACUUM = /^lake_.*vacuum/;
 
 /** For each series, the mutable settings with their defaults; the default is '' for an FE. */
-const read = {
+const mutableBySeries = {
   fe: bySeries(fe, names => names.map(name => [name, ''])),
   be: bySeries(be, Object.entries),
 };
@@ -72,31 +72,31 @@ function bySeries<Of>(groups: Groups<Of>, entries: (of: Of) => (readonly [string
   return found;
 }
 
-/** Whether a running node of this release accepts another value. That says nothing about its effect: see `isLive`. */
-export const isMutable = (node: Node, name: string, release: string): boolean =>
-  read[node].get(seriesOf(release))?.has(name) === true;
+/** Whether a running node of this release accepts another value. That says nothing about its effect: see `isLiveSetting`. */
+export const isMutableSetting = (node: FeOrBe, name: string, release: string): boolean =>
+  mutableBySeries[node].get(seriesOf(release))?.has(name) === true;
 
 /** Returns the names of all settings that a running node of this release accepts. */
-export const mutableSettings = (node: Node, release: string): string[] => [
-  ...(read[node].get(seriesOf(release))?.keys() ?? []),
+export const mutableSettings = (node: FeOrBe, release: string): string[] => [
+  ...(mutableBySeries[node].get(seriesOf(release))?.keys() ?? []),
 ];
 
 /** Whether a running node of this release can take over another value, with the same effect as a restart. */
-export const isLive = (node: Node, name: string, release: string): boolean =>
-  isMutable(node, name, release) && !NEEDS_START[node].has(name) && !VACUUM.test(name);
+export const isLiveSetting = (node: FeOrBe, name: string, release: string): boolean =>
+  isMutableSetting(node, name, release) && !NEEDS_RESTART[node].has(name) && !VACUUM.test(name);
 
 /** Returns the value that a node of this release has without a line in its conf file; null if that is not known. */
-export const liveDefault = (node: Node, name: string, release: string): string | null =>
-  node === 'fe' ? feDefault(name, release) : (read.be.get(seriesOf(release))?.get(name) ?? null);
+export const settingDefault = (node: FeOrBe, name: string, release: string): string | null =>
+  node === 'fe' ? feDefault(name, release) : (mutableBySeries.be.get(seriesOf(release))?.get(name) ?? null);
 
 /** BE settings that hold a floating-point number. A BE stores the new text even if it refuses it as a number. */
-export const beFractions: ReadonlySet<string> = new Set(table.be_double);
+export const BE_FLOAT_SETTINGS: ReadonlySet<string> = new Set(table.be_double);
 
 /**
  * A node changes these by itself (PublishVersionDaemon.java; exec_env.cpp, datacache.cpp, compaction_scheduler.cpp), so
  * another value than the default does not show that a person has set it.
  */
-export const SELF_ADJUSTED: Readonly<Record<Node, ReadonlySet<string>>> = {
+export const SELF_ADJUSTED_SETTINGS: Readonly<Record<FeOrBe, ReadonlySet<string>>> = {
   fe: new Set(['publish_version_max_threads']),
   be: new Set([
     ...[

@@ -1,10 +1,10 @@
-import { SERIES, type Series } from './release-table.ts';
+import { RELEASE_SERIES, type ReleaseSeries } from './release-table.ts';
 
 /**
  * Strips the build from a version in StarRocks' rows: `3.3.18-0fee310` becomes `3.3.18`. A suffix such as `-rc01`
  * stays.
  */
-export const releaseOf = (version: string): string => version.replace(/-(?!rc\d+$)[^-]*$/, '');
+export const releaseWithoutBuild = (version: string): string => version.replace(/-(?!rc\d+$)[^-]*$/, '');
 
 /** Returns the release in an image's tag, or null for a digest alone or a custom tag. */
 export const releaseOfImage = (image: string): string | null =>
@@ -37,5 +37,5 @@ export const isAtLeast = (release: string, lowest: string): boolean => compareRe
 export const seriesOf = (release: string): string => release.split('.').slice(0, 2).join('.');
 
 /** Returns what the table knows about the series of a release; undefined for a newer series. */
-export const knownSeries = (release: string): Series | undefined =>
-  SERIES.find(({ name }) => name === seriesOf(release));
+export const knownSeries = (release: string): ReleaseSeries | undefined =>
+  RELEASE_SERIES.find(({ name }) => name === seriesOf(release));

@@ -1,7 +1,14 @@
 import { compareReleases, isAtLeast, seriesOf } from './order.ts';
-import { FLOORS, type Floor, ONE_WAY, type OneWay, SERIES, STARTS } from './release-table.ts';
+import {
+  DOWNGRADE_FLOORS,
+  type DowngradeFloor,
+  IRREVERSIBLE_SETTINGS,
+  type IrreversibleSetting,
+  RELEASE_SERIES,
+  UPGRADE_PREREQUISITES,
+} from './release-table.ts';
 
-export interface Detour {
+export interface RequiredDetour {
   /** A clause without a full stop. */
   readonly why: string;
   /** A sentence that says what to write into cluster.yaml instead, or what to do before. */
@@ -12,7 +19,7 @@ export interface Detour {
  * Returns the reason why a node must not go from one release directly to the other, or null if it may.
  * @param kind a BE may go back further than an FE, because only FEs write metadata
  */
-export function detour(kind: 'fe' | 'be', from: string, to: string): Detour | null {
+export function requiredDetour(kind: 'fe' | 'be', from: string, to: string): RequiredDetour | null {
   const up = compareReleases(from, to) < 0;
   if (!areNeighbours(seriesOf(from), seriesOf(to))) {
     return {
@@ -21,12 +28,12 @@ export function detour(kind: 'fe' | 'be', from: string, to: string): Detour | nu
     };
   }
   if (up) return startTooLow(from, to);
-  return kind === 'be' ? null : (byHand(from, to) ?? belowFloor(from, to));
+  return kind === 'be' ? null : (manualDowngrade(from, to) ?? belowFloor(from, to));
 }
 
 function areNeighbours(one: string, other: string): boolean {
   if (one === other) return true;
-  const [a, b] = [one, other].map(name => SERIES.findIndex(series => series.name === name));
+  const [a, b] = [one, other].map(name => RELEASE_SERIES.findIndex(series => series.name === name));
   if (a !== undefined && b !== undefined && a >= 0 && b >= 0) return Math.abs(a - b) === 1;
   // If a series is newer than the table, the next minor release of the same major release is its neighbour.
   const [major, minor] = one.split('.').map(Number);
@@ -34,9 +41,9 @@ function areNeighbours(one: string, other: string): boolean {
   return major === otherMajor && Math.abs((minor ?? 0) - (otherMinor ?? 0)) === 1;
 }
 
-function startTooLow(from: string, to: string): Detour | null {
+function startTooLow(from: string, to: string): RequiredDetour | null {
   if (seriesOf(from) === seriesOf(to)) return null;
-  const start = STARTS.find(one => one.into === seriesOf(to) && !isAtLeast(from, one.lowest));
+  const start = UPGRADE_PREREQUISITES.find(one => one.into === seriesOf(to) && !isAtLeast(from, one.lowest));
   if (start === undefined) return null;
   return {
     why: `StarRocks asks for ${start.lowest} or a later release before ${start.into}`,
@@ -44,7 +51,7 @@ function startTooLow(from: string, to: string): Detour | null {
   };
 }
 
-const byHand = (from: string, to: string): Detour | null =>
+const manualDowngrade = (from: string, to: string): RequiredDetour | null =>
   seriesOf(from) === '3.3' && seriesOf(to) === '3.2'
     ? {
         why: 'all schema changes must be finished and forgotten before 3.2 can read the metadata, which only a person can check',
@@ -53,13 +60,13 @@ const byHand = (from: string, to: string): Detour | null =>
     : null;
 
 /** Returns the strictest floor for a downgrade from `from` to the series of `to`. */
-function floorOf(from: string, to: string): Floor | undefined {
-  return FLOORS.filter(({ since, into }) => isAtLeast(from, since) && into === seriesOf(to))
+function floorOf(from: string, to: string): DowngradeFloor | undefined {
+  return DOWNGRADE_FLOORS.filter(({ since, into }) => isAtLeast(from, since) && into === seriesOf(to))
     .sort((a, b) => compareReleases(a.lowest, b.lowest))
     .at(-1);
 }
 
-function belowFloor(from: string, to: string): Detour | null {
+function belowFloor(from: string, to: string): RequiredDetour | null {
   const floor = floorOf(from, to);
   if (floor === undefined || isAtLeast(to, floor.lowest)) return null;
   return {
@@ -72,12 +79,12 @@ function belowFloor(from: string, to: string): Detour | null {
  * Returns null if an upgrade from `from` to `to` can be undone. Otherwise returns the lowest release of the old series
  * that can still read the metadata once an FE has run `to`.
  */
-export function lowestWayBack(from: string, to: string): string | null {
+export function lowestDowngradeTarget(from: string, to: string): string | null {
   if (compareReleases(from, to) >= 0) return null;
   const floor = floorOf(to, from);
   return floor === undefined || isAtLeast(from, floor.lowest) ? null : floor.lowest;
 }
 
 /** Returns the settings of BEs that, once they were on in `from`, keep the cluster from going back to `to`. */
-export const closesWayBack = (from: string, to: string): readonly OneWay[] =>
-  ONE_WAY.filter(({ since }) => isAtLeast(from, since) && !isAtLeast(to, since));
+export const settingsBlockingDowngrade = (from: string, to: string): readonly IrreversibleSetting[] =>
+  IRREVERSIBLE_SETTINGS.filter(({ since }) => isAtLeast(from, since) && !isAtLeast(to, since));

@@ -4,7 +4,7 @@
  */
 
 /** A minor release with all its patches. */
-export interface Series {
+export interface ReleaseSeries {
   readonly name: string;
   readonly newest: string;
   /** Day of the newest patch, ISO 8601. */
@@ -19,7 +19,7 @@ export interface Series {
 }
 
 /** Sorted from old to new, because an upgrade must go through every series in between. */
-export const SERIES: readonly Series[] = [
+export const RELEASE_SERIES: readonly ReleaseSeries[] = [
   { name: '2.5', newest: '2.5.22', date: '2024-06-20', maintained: false, java: 11 },
   { name: '3.0', newest: '3.0.9', date: '2024-01-02', maintained: false, java: 11 },
   { name: '3.1', newest: '3.1.17', date: '2025-01-03', maintained: false, java: 11 },
@@ -33,12 +33,12 @@ export const SERIES: readonly Series[] = [
 ];
 
 /** The release for a new cluster: its series has had several patches, and it can be downgraded. */
-export const RECOMMENDED = '4.1.8';
+export const RECOMMENDED_RELEASE = '4.1.8';
 
 /** The oldest series with which we have tested this program. */
-export const OLDEST_TRIED = '3.3';
+export const OLDEST_TESTED_SERIES = '3.3';
 
-export interface Unusable {
+export interface UnusableRelease {
   /** The release to take instead. */
   readonly instead: string;
   /** The rest of the sentence that begins with “StarRocks 4.1.0”. */
@@ -46,7 +46,7 @@ export interface Unusable {
 }
 
 /** Releases that no cluster should run. */
-export const UNUSABLE: ReadonlyMap<string, Unusable> = new Map([
+export const UNUSABLE_RELEASES: ReadonlyMap<string, UnusableRelease> = new Map([
   ['3.1.3', { instead: '3.1.4', why: 'was withdrawn' }],
   ['3.1.10', { instead: '3.1.11', why: 'was withdrawn: it loses privileges of external catalogs' }],
   ['3.2.4', { instead: '3.2.6', why: 'was withdrawn: it loses privileges of external catalogs' }],
@@ -58,24 +58,24 @@ export const UNUSABLE: ReadonlyMap<string, Unusable> = new Map([
 ]);
 
 /** An upgrade to the series `into` needs `lowest` or a later release of the series before. */
-export interface Start {
+export interface UpgradePrerequisite {
   readonly into: string;
   readonly lowest: string;
 }
 
-export const STARTS: readonly Start[] = [
+export const UPGRADE_PREREQUISITES: readonly UpgradePrerequisite[] = [
   { into: '3.0', lowest: '2.5.0' },
   { into: '3.5', lowest: '3.4.10' },
 ];
 
 /** Once an FE of `since` or later has written metadata, the series `into` can read it only from `lowest` on. */
-export interface Floor {
+export interface DowngradeFloor {
   readonly since: string;
   readonly into: string;
   readonly lowest: string;
 }
 
-export const FLOORS: readonly Floor[] = [
+export const DOWNGRADE_FLOORS: readonly DowngradeFloor[] = [
   { since: '3.0.0', into: '2.5', lowest: '2.5.3' },
   { since: '3.4.0', into: '3.3', lowest: '3.3.9' },
   { since: '3.5.0', into: '3.4', lowest: '3.4.6' },
@@ -90,7 +90,7 @@ export const FLOORS: readonly Floor[] = [
 ];
 
 /** The first release with each behaviour. */
-export const SINCE = {
+export const FIRST_RELEASE_WITH = {
   /**
    * FEs write the image of their metadata only to `image/v2`, and no longer also to `image` (GlobalStateMgr.saveImage).
    */
@@ -116,13 +116,15 @@ export const SINCE = {
  * The first patches whose FEs mask the keys in CREATE REPOSITORY, by series; later series do so from the beginning. Earlier
  * ones write them into their logs (pull request 67367, in the branches since January 2026).
  */
-export const MASKS_REPOSITORY_KEYS: readonly string[] = ['3.5.12', '4.0.4'];
+export const FIRST_PATCHES_MASKING_KEYS: readonly string[] = ['3.5.12', '4.0.4'];
 
 /** A line of be.conf with which a BE writes data that no series before `since` can read. */
-export interface OneWay {
+export interface IrreversibleSetting {
   readonly name: string;
   readonly value: string;
   readonly since: string;
 }
 
-export const ONE_WAY: readonly OneWay[] = [{ name: 'enable_binary_plain_delta_offset', value: 'true', since: '4.2.0' }];
+export const IRREVERSIBLE_SETTINGS: readonly IrreversibleSetting[] = [
+  { name: 'enable_binary_plain_delta_offset', value: 'true', since: '4.2.0' },
+];

@@ -1,30 +1,30 @@
-import { isHostName, isIpv4, isIpv6, isName, parseIpv4, shortIpv6, splitPort } from '../contract/address.ts';
-import type { Finding } from '../diagnostics/finding.ts';
-import type { Placed, Span } from '../source/span.ts';
-import { meantAddress, severalAddresses } from './address-slip.ts';
-import type { Draft, DraftHost } from './draft.ts';
+import { isHostName, isIpv4, isIpv6, isNameAddress, parseIpv4, shortIpv6, splitPort } from '../contract/address.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import type { Located, Span } from '../source/span.ts';
+import { correctAddressTypo, expandAddressRange } from './address-slip.ts';
+import type { ClusterDraft, DraftHost } from './draft.ts';
 
 /**
  * Checks that each address is the IP address or the name of a machine and occurs once, because it is the identity of a
  * node. Names are allowed only if all hosts have one, and so are IPv6 and loopback addresses.
  */
-export function checkAddresses(draft: Draft): Finding[] {
+export function checkHostAddresses(draft: ClusterDraft): SourceFinding[] {
   const addresses = draft.hosts.flatMap(({ address }) => address ?? []);
   const master = draft.master_host === undefined ? [] : [draft.master_host];
-  const malformed = [...addresses, ...master].flatMap(refuseAddress);
+  const malformed = [...addresses, ...master].flatMap(checkMachineAddress);
   return [
     ...malformed,
     ...duplicates(addresses),
-    ...ofOtherKinds([...addresses, ...master]),
+    ...checkMixedKinds([...addresses, ...master]),
     ...loopbackAmongOthers(addresses),
   ];
 }
 
 /** Names that the resolver reads as a numeric address or as localhost, so no machine can be reached by them. */
-const noMachine = /(^|\.)(\d+|0x[0-9a-f]*|localhost)$/i;
+const NOT_A_MACHINE_NAME = /(^|\.)(\d+|0x[0-9a-f]*|localhost)$/i;
 
 /** Short forms of IPv6 addresses at which no machine reaches a node. */
-const UNUSABLE: readonly (readonly [start: RegExp, why: string])[] = [
+const UNUSABLE_IPV6: readonly (readonly [start: RegExp, why: string])[] = [
   [/^::1$/, 'is the address by which each machine calls itself'],
   [/^::ffff:[^:]+:[^:]+$/, 'is an IPv4 address in the form of IPv6, which StarRocks does not find on a machine'],
   [/^[\da-f]{0,2}:/, 'is a reserved address'],
@@ -34,55 +34,57 @@ const UNUSABLE: readonly (readonly [start: RegExp, why: string])[] = [
   [/::$/, 'is the address of a network'],
 ];
 
-const REACHED = 'Write the address under which the other machines reach this one.';
-const OF_EACH = 'Write the address of each machine in an entry of its own.';
-const WITHOUT_PORT = 'Write the address alone; the SSH port goes into `ssh: { port: … }`.';
+const REACHABLE_ADDRESS_HINT = 'Write the address under which the other machines reach this one.';
+const ONE_ENTRY_EACH_HINT = 'Write the address of each machine in an entry of its own.';
+const NO_PORT_HINT = 'Write the address alone; the SSH port goes into `ssh: { port: … }`.';
 
 /** Whether one machine can reach another by this text: an IPv4 address, a short-form IPv6 address, or a host name. */
-export const isAddress = (text: string): boolean =>
+export const isMachineAddress = (text: string): boolean =>
   isIpv4(text) ||
-  (shortIpv6(text) === text && !UNUSABLE.some(([start]) => start.test(text))) ||
+  (shortIpv6(text) === text && !UNUSABLE_IPV6.some(([start]) => start.test(text))) ||
   (isHostName(text) &&
-    !noMachine.test(text) &&
-    severalAddresses(text) === undefined &&
-    meantAddress(text) === undefined);
+    !NOT_A_MACHINE_NAME.test(text) &&
+    expandAddressRange(text) === undefined &&
+    correctAddressTypo(text) === undefined);
 
 /** True if every host has a valid address. Otherwise rules cannot tell which machines the cluster has. */
-export const areKnown = (hosts: readonly DraftHost[]): boolean =>
-  hosts.every(({ address }) => address !== undefined && isAddress(address.value));
+export const allAddressesValid = (hosts: readonly DraftHost[]): boolean =>
+  hosts.every(({ address }) => address !== undefined && isMachineAddress(address.value));
 
 /** True if no entry is a range or a list of addresses. Otherwise rules cannot count the machines. */
-export const areCounted = (hosts: readonly DraftHost[]): boolean =>
-  hosts.every(({ address }) => address === undefined || severalAddresses(address.value) === undefined);
+export const isHostCountKnown = (hosts: readonly DraftHost[]): boolean =>
+  hosts.every(({ address }) => address === undefined || expandAddressRange(address.value) === undefined);
 
 export const isLoopback = (text: string): boolean => parseIpv4(text)?.[0] === 127;
 
 /** Refuses a server of digits and dots that is no address: `192.168.1` and `192.168.001.012` name other machines. */
-export const checkServer = (server: Placed<string> | undefined): Finding[] =>
-  server !== undefined && /^[\d.]+$/.test(server.value) && !isIpv4(server.value) ? refuseAddress(server) : [];
+export const checkNumericServer = (server: Located<string> | undefined): SourceFinding[] =>
+  server !== undefined && /^[\d.]+$/.test(server.value) && !isIpv4(server.value) ? checkMachineAddress(server) : [];
 
 /** Refuses everything that cannot be the address or the name of a machine. */
-export function refuseAddress({ value, at }: Placed<string>): Finding[] {
+export function checkMachineAddress({ value, at }: Located<string>): SourceFinding[] {
   const parsed = parseIpv4(value);
   if (parsed !== undefined) return reserved(parsed, value, at);
-  if (isAddress(value)) return [];
-  const finding = (code: Finding['code'], message: string, hint: string): Finding[] => [{ code, at, message, hint }];
-  const several = severalAddresses(value);
+  if (isMachineAddress(value)) return [];
+  const finding = (code: SourceFinding['code'], message: string, hint: string): SourceFinding[] => [
+    { code, at, message, hint },
+  ];
+  const several = expandAddressRange(value);
   if (several !== undefined) {
     const entries = several.slice(0, 3).map(one => `\`- ${one}\``);
     return finding(
       'E_ADDRESS',
-      `\`${value.slice(0, 60)}\` is ${several.length} ${isName(several[0] ?? '') ? 'names' : 'addresses'}, but each machine needs its own entry.`,
+      `\`${value.slice(0, 60)}\` is ${several.length} ${isNameAddress(several[0] ?? '') ? 'names' : 'addresses'}, but each machine needs its own entry.`,
       `Write ${entries.join(', ')}${several.length > 3 ? ' and so on' : ''}, each on a line: \`npm run format\` does it.`,
     );
   }
-  const meant = meantAddress(value);
+  const meant = correctAddressTypo(value);
   if (meant !== undefined)
     return finding('E_ADDRESS', `\`${value.slice(0, 60)}\` ${meant.slip}.`, `Write ${meant.address}.`);
   if (/^\d+(\.\d+){3}\/\d+$/.test(value))
-    return finding('E_ADDRESS', `\`${value}\` is a network, not the address of a machine.`, OF_EACH);
-  if (/^[\w.-]+:\d+$/.test(value)) return finding('E_ADDRESS', `\`${value}\` contains a port.`, WITHOUT_PORT);
-  if (/^\[?[\da-f]{0,4}:[\da-f]{0,4}:/i.test(value)) return notOneIpv6(value, at);
+    return finding('E_ADDRESS', `\`${value}\` is a network, not the address of a machine.`, ONE_ENTRY_EACH_HINT);
+  if (/^[\w.-]+:\d+$/.test(value)) return finding('E_ADDRESS', `\`${value}\` contains a port.`, NO_PORT_HINT);
+  if (/^\[?[\da-f]{0,4}:[\da-f]{0,4}:/i.test(value)) return explainBadIpv6(value, at);
   if (/^[\d.]+$/.test(value))
     return finding(
       'E_ADDRESS',
@@ -90,7 +92,11 @@ export function refuseAddress({ value, at }: Placed<string>): Finding[] {
       'Write four numbers from 0 to 255 with dots between them and no leading zeros, such as 192.168.1.10.',
     );
   if (/^localhost$/i.test(value))
-    return finding('E_ADDRESS_LOOPBACK', `\`${value}\` is the name by which each machine calls itself.`, REACHED);
+    return finding(
+      'E_ADDRESS_LOOPBACK',
+      `\`${value}\` is the name by which each machine calls itself.`,
+      REACHABLE_ADDRESS_HINT,
+    );
   return finding(
     'E_ADDRESS',
     `\`${value.slice(0, 60)}\` is neither an IP address nor a host name.`,
@@ -98,7 +104,7 @@ export function refuseAddress({ value, at }: Placed<string>): Finding[] {
   );
 }
 
-function reserved([a, , , d]: readonly [number, number, number, number], value: string, at: Span): Finding[] {
+function reserved([a, , , d]: readonly [number, number, number, number], value: string, at: Span): SourceFinding[] {
   const why =
     a === 0
       ? 'means “any address”'
@@ -113,16 +119,21 @@ function reserved([a, , , d]: readonly [number, number, number, number], value: 
               : undefined;
   if (why === undefined) return [];
   return [
-    { code: 'E_ADDRESS_RESERVED', at, message: `\`${value}\` ${why}, not the address of a machine.`, hint: REACHED },
+    {
+      code: 'E_ADDRESS_RESERVED',
+      at,
+      message: `\`${value}\` ${why}, not the address of a machine.`,
+      hint: REACHABLE_ADDRESS_HINT,
+    },
   ];
 }
 
 /** Explains a text that looks like an IPv6 address, and is not the short form of one that a machine can have. */
-function notOneIpv6(value: string, at: Span): Finding[] {
+function explainBadIpv6(value: string, at: Span): SourceFinding[] {
   const { host, port } = splitPort(value);
   // A zone or the prefix of a network may follow the address.
   const short = shortIpv6(host.replaceAll(/^\[|[%/].*|\]$/g, ''));
-  const refuse = (code: Finding['code'], why: string, hint: string): Finding[] => [
+  const refuse = (code: SourceFinding['code'], why: string, hint: string): SourceFinding[] => [
     { code, at, message: `\`${value.slice(0, 60)}\` ${why}.`, hint },
   ];
   if (short === undefined)
@@ -131,32 +142,32 @@ function notOneIpv6(value: string, at: Span): Finding[] {
       'is not one IPv6 address',
       'Write each machine on a line, as `ip -6 address` shows it, such as fd00::10.',
     );
-  const why = UNUSABLE.find(([start]) => start.test(short))?.[1];
-  if (why !== undefined) return refuse('E_ADDRESS_RESERVED', why, REACHED);
+  const why = UNUSABLE_IPV6.find(([start]) => start.test(short))?.[1];
+  if (why !== undefined) return refuse('E_ADDRESS_RESERVED', why, REACHABLE_ADDRESS_HINT);
   if (/\/\d+$/.test(value) && !value.includes('%'))
-    return refuse('E_ADDRESS', 'is a network, not the address of a machine', OF_EACH);
+    return refuse('E_ADDRESS', 'is a network, not the address of a machine', ONE_ENTRY_EACH_HINT);
   return port === undefined
     ? refuse('E_ADDRESS', 'is more than an address', `Write ${short}.`)
-    : refuse('E_ADDRESS', 'contains a port', WITHOUT_PORT);
+    : refuse('E_ADDRESS', 'contains a port', NO_PORT_HINT);
 }
 
 const VERSIONS = { ipv4: 'IPv4', ipv6: 'IPv6' } as const;
 
 /** Returns the kind of an address. All machines of a cluster must have the same kind. */
-export const kindOf = (address: string): 'name' | 'ipv4' | 'ipv6' =>
-  isName(address) ? 'name' : isIpv6(address) ? 'ipv6' : 'ipv4';
+export const addressKind = (address: string): 'name' | 'ipv4' | 'ipv6' =>
+  isNameAddress(address) ? 'name' : isIpv6(address) ? 'ipv6' : 'ipv4';
 
 /**
  * Refuses a mix of names, IPv4 and IPv6, and reports the addresses that are in the minority. StarRocks would register a
  * machine by name or by address depending on the leader, and an FE does not start if it is registered the other way. A
  * node also listens and resolves names only for the IP version of its own address.
  */
-function ofOtherKinds(addresses: readonly Placed<string>[]): Finding[] {
-  const valid = addresses.filter(({ value }) => isAddress(value));
-  const count = (kind: string): number => valid.filter(({ value }) => kindOf(value) === kind).length;
+function checkMixedKinds(addresses: readonly Located<string>[]): SourceFinding[] {
+  const valid = addresses.filter(({ value }) => isMachineAddress(value));
+  const count = (kind: string): number => valid.filter(({ value }) => addressKind(value) === kind).length;
   const [usual = 'ipv4'] = (['ipv4', 'ipv6', 'name'] as const).toSorted((a, b) => count(b) - count(a));
-  const others = valid.filter(({ value }) => kindOf(value) !== usual);
-  return others.map(({ value, at }): Finding => {
+  const others = valid.filter(({ value }) => addressKind(value) !== usual);
+  return others.map(({ value, at }): SourceFinding => {
     if (usual === 'name')
       return {
         code: 'E_ADDRESS_NAME',
@@ -166,7 +177,7 @@ function ofOtherKinds(addresses: readonly Placed<string>[]): Finding[] {
       };
     const version = VERSIONS[usual];
     const write = `Write its ${version} address here, and \`ssh: { ssh_host: ${value} }\` if it is reached`;
-    const kind = kindOf(value);
+    const kind = addressKind(value);
     return kind === 'name'
       ? {
           code: 'E_ADDRESS_NAME',
@@ -183,9 +194,9 @@ function ofOtherKinds(addresses: readonly Placed<string>[]): Finding[] {
   });
 }
 
-function duplicates(addresses: readonly Placed<string>[]): Finding[] {
+function duplicates(addresses: readonly Located<string>[]): SourceFinding[] {
   const seen = new Map<string, Span>();
-  return addresses.flatMap(({ value, at }): Finding[] => {
+  return addresses.flatMap(({ value, at }): SourceFinding[] => {
     const first = seen.get(value.toLowerCase());
     if (first === undefined) {
       seen.set(value.toLowerCase(), at);
@@ -203,7 +214,7 @@ function duplicates(addresses: readonly Placed<string>[]): Finding[] {
   });
 }
 
-function loopbackAmongOthers(addresses: readonly Placed<string>[]): Finding[] {
+function loopbackAmongOthers(addresses: readonly Located<string>[]): SourceFinding[] {
   const valid = addresses.filter(({ value }) => isIpv4(value));
   const loopback = valid.filter(({ value }) => isLoopback(value));
   if (loopback.length === 0 || loopback.length === valid.length) return [];

@@ -1,22 +1,22 @@
-import type { Backups } from '../contract/cluster-json.ts';
-import type { Finding } from '../diagnostics/finding.ts';
-import { keys } from '../schema/cluster-yaml.ts';
-import { settle } from '../schema/settings.ts';
-import { checkBucketLines, hasKeys, isPlaced, NOWHERE } from './bucket.ts';
-import { hasUnnamedFolder, UNNAMED_FOLDER } from './bucket-address.ts';
-import type { Draft } from './draft.ts';
+import type { BackupSettings } from '../contract/cluster-json.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import { topLevelSchemas } from '../schema/cluster-yaml.ts';
+import { applyDefaults } from '../schema/settings.ts';
+import { checkBucketSettings, hasRegionOrEndpoint, hasS3Keys, NO_REGION_OR_ENDPOINT } from './bucket.ts';
+import { hasUnnamedFolder, UNNAMED_FOLDER_MESSAGE } from './bucket-address.ts';
+import type { ClusterDraft } from './draft.ts';
 
-export function backupOf({ backup }: Draft): Backups | null {
+export function backupSettingsOf({ backup }: ClusterDraft): BackupSettings | null {
   if (backup === undefined) return null;
-  const { location, databases, ...others } = settle(keys.backup, backup);
+  const { location, databases, ...others } = applyDefaults(topLevelSchemas.backup, backup);
   const names = [...new Set(databases.filter(name => name !== null))];
   return { location: location ?? '', ...others, ...(names.length > 0 && { databases: names }) };
 }
 
-export function checkBackup({ backup }: Draft): Finding[] {
+export function checkBackupSettings({ backup }: ClusterDraft): SourceFinding[] {
   if (backup?.location === undefined) return [];
   const { at, value } = backup.location;
-  const refuse = (message: string, hint: string): Finding[] => [{ code: 'E_BACKUP', at, message, hint }];
+  const refuse = (message: string, hint: string): SourceFinding[] => [{ code: 'E_BACKUP', at, message, hint }];
   if (!value.startsWith('s3://'))
     return refuse(
       'Backups go only into an S3 bucket, and not into a folder or another storage.',
@@ -31,13 +31,13 @@ export function checkBackup({ backup }: Draft): Finding[] {
       'Choose a name without `?`, `[`, `{` and `:`.',
     );
   // URLs drop `.`, `..` and empty folders, but buckets keep them, so the backup would be looked for in the wrong place.
-  if (hasUnnamedFolder(value)) return refuse(UNNAMED_FOLDER, 'Write the plain path in the bucket.');
+  if (hasUnnamedFolder(value)) return refuse(UNNAMED_FOLDER_MESSAGE, 'Write the plain path in the bucket.');
   // This program takes the keys from the run, so those in `properties` do not count.
   const secrets = { ...backup, properties: [] };
   return [
-    ...checkBucketLines(backup, 'A backup'),
-    ...(isPlaced(backup) ? [] : refuse(...NOWHERE)),
-    ...(hasKeys(secrets)
+    ...checkBucketSettings(backup, 'A backup'),
+    ...(hasRegionOrEndpoint(backup) ? [] : refuse(...NO_REGION_OR_ENDPOINT)),
+    ...(hasS3Keys(secrets)
       ? []
       : refuse(
           'A backup needs the keys of its bucket, because this program writes there too.',

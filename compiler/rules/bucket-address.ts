@@ -1,23 +1,25 @@
 import { isIpv4 } from '../contract/address.ts';
-import type { Finding, Reason } from '../diagnostics/finding.ts';
-import { type Line, type Lines, linesText, valueText } from '../schema/settings.ts';
-import type { Placed } from '../source/span.ts';
-import { inGit, isSurelySecret } from './secret-conf.ts';
+import type { MessageAndHint, SourceFinding } from '../diagnostics/finding.ts';
+import { type ConfLine, type ConfLines, confLinesAsRecord, confValueText } from '../schema/settings.ts';
+import type { Located } from '../source/span.ts';
+import { isSurelySecret, secretInGitFinding } from './secret-conf.ts';
 
 interface Addressed {
-  readonly location: Placed<string> | undefined;
-  readonly properties: Lines;
+  readonly location: Located<string> | undefined;
+  readonly properties: ConfLines;
 }
 
-export function checkBucketAddress({ location, properties }: Addressed): Finding[] {
+export function checkBucketAddress({ location, properties }: Addressed): SourceFinding[] {
   const [, bucket] = /^s3:\/\/([^/]*)/.exec(location?.value ?? '') ?? [];
-  const endpoint = urlOf(linesText(properties)['aws.s3.endpoint'] ?? '');
+  const endpoint = urlOf(confLinesAsRecord(properties)['aws.s3.endpoint'] ?? '');
   return [
     ...(location === undefined ? [] : checkLocation(location, bucket, endpoint)),
     ...properties.flatMap(line => {
-      if (valueText(line.value) === '' || isSurelySecret(line)) return [];
+      if (confValueText(line.value) === '' || isSurelySecret(line)) return [];
       if (line.name.endsWith('.endpoint')) return checkEndpoint(line, bucket);
-      return line.name === 'aws.s3.region' ? refused(line.value, wrongRegion(valueText(line.value), endpoint)) : [];
+      return line.name === 'aws.s3.region'
+        ? formatError(line.value, wrongRegion(confValueText(line.value), endpoint))
+        : [];
     }),
   ];
 }
@@ -26,12 +28,12 @@ export function checkBucketAddress({ location, properties }: Addressed): Finding
 export const hasUnnamedFolder = (location: string): boolean =>
   /\/\.{1,2}(\/|$)|[^/]\/{2,}[^/]/.test(location.replace(/^\w+:\/\/[^/]*/, ''));
 
-export const UNNAMED_FOLDER = 'The location has a folder that is `.`, `..` or without a name.';
+export const UNNAMED_FOLDER_MESSAGE = 'The location has a folder that is `.`, `..` or without a name.';
 
-const refused = ({ at }: Pick<Finding, 'at'>, reason: Reason | undefined): Finding[] =>
+const formatError = ({ at }: Pick<SourceFinding, 'at'>, reason: MessageAndHint | undefined): SourceFinding[] =>
   reason === undefined ? [] : [{ code: 'E_FORMAT', at, ...reason }];
 
-const KEYS_ELSEWHERE = 'Write it without the login, and name the variables with the keys under `secrets`.';
+const LOGIN_IN_URL_HINT = 'Write it without the login, and name the variables with the keys under `secrets`.';
 
 /** StarRocks takes an endpoint with or without its scheme. */
 function urlOf(endpoint: string): URL | undefined {
@@ -40,26 +42,31 @@ function urlOf(endpoint: string): URL | undefined {
 }
 
 /** @param bucket undefined for another storage than S3 */
-function checkLocation(location: Placed<string>, bucket: string | undefined, endpoint: URL | undefined): Finding[] {
+function checkLocation(
+  location: Located<string>,
+  bucket: string | undefined,
+  endpoint: URL | undefined,
+): SourceFinding[] {
   // Do not parse this as a URL: an S3 secret key may contain a slash.
-  if (/^\w+:\/\/[^/:@[]*:(?!\d+\/)[^@]*@/.test(location.value)) return [inGit('location', location.at, KEYS_ELSEWHERE)];
+  if (/^\w+:\/\/[^/:@[]*:(?!\d+\/)[^@]*@/.test(location.value))
+    return [secretInGitFinding('location', location.at, LOGIN_IN_URL_HINT)];
   if (/^\w+:\/\/.*\s/.test(location.value))
-    return refused(location, { message: 'The location has a blank.', hint: 'Choose a name without blanks.' });
+    return formatError(location, { message: 'The location has a blank.', hint: 'Choose a name without blanks.' });
   if (bucket === undefined) return [];
   const isServer =
     /:\d+$|@|\.amazonaws\.com(\.cn)?$/.test(bucket) ||
     isIpv4(bucket) ||
     (bucket.includes('.') && bucket === endpoint?.hostname);
   if (!isServer) return [];
-  return refused(location, {
+  return formatError(location, {
     message: 'The location names a server where its bucket belongs.',
     hint: 'The location is `s3://BUCKET/FOLDER`. The server goes into `aws.s3.endpoint` under `properties`.',
   });
 }
 
-function checkEndpoint({ name, key, value }: Line, bucket: string | undefined): Finding[] {
-  const text = valueText(value);
-  if (/^(\w+:\/\/)?[^/:@]*:(?!\/\/)[^@]*@/.test(text)) return [inGit(name, key, KEYS_ELSEWHERE)];
+function checkEndpoint({ name, key, value }: ConfLine, bucket: string | undefined): SourceFinding[] {
+  const text = confValueText(value);
+  if (/^(\w+:\/\/)?[^/:@]*:(?!\/\/)[^@]*@/.test(text)) return [secretInGitFinding(name, key, LOGIN_IN_URL_HINT)];
   const url = urlOf(text);
   const hint = 'Write the server alone, such as `http://minio.internal:9000`.';
   // A URL parser skips some blanks, and reads `http:/minio` as a server named `http`.
@@ -67,12 +74,12 @@ function checkEndpoint({ name, key, value }: Line, bucket: string | undefined): 
     const what = /^s3[an]?:/i.test(text)
       ? 'is a bucket, which belongs into `location`'
       : 'is not the URL of one server';
-    return refused(value, { message: `\`${name}\` ${what}.`, hint });
+    return formatError(value, { message: `\`${name}\` ${what}.`, hint });
   }
   const server = name === 'aws.s3.endpoint' ? withoutBucket(url, bucket) : undefined;
   if (server === undefined) return [];
   const scheme = text.includes('://') ? `${url.protocol}//` : '';
-  return refused(value, {
+  return formatError(value, {
     message: `\`${name}\` has the name of the bucket in it, which StarRocks adds from \`location\`.`,
     hint: `Write \`${scheme}${server}\`.`,
   });
@@ -86,11 +93,11 @@ function withoutBucket({ host, pathname }: URL, bucket: string | undefined): str
   return first === bucket && !host.includes('.vpce.') ? server : undefined;
 }
 
-const OF_AWS = /\b(?:[a-z]{2}|eusc)(?:-[a-z]+)+-\d+|\baws-global/;
+const AWS_REGION = /\b(?:[a-z]{2}|eusc)(?:-[a-z]+)+-\d+|\baws-global/;
 
 /** Checks the form of a region: strictly for AWS, and loosely for other services, which choose their own names. */
-function wrongRegion(region: string, endpoint: URL | undefined): Reason | undefined {
-  const [meant] = OF_AWS.exec(region.toLowerCase().replaceAll('_', '-')) ?? [];
+function wrongRegion(region: string, endpoint: URL | undefined): MessageAndHint | undefined {
+  const [meant] = AWS_REGION.exec(region.toLowerCase().replaceAll('_', '-')) ?? [];
   const isAws = endpoint === undefined || /\.amazonaws\.com(\.cn)?$/.test(endpoint.hostname);
   if (isAws ? meant === region : /^[\w.:-]+$/.test(region)) return undefined;
   return {

@@ -1,56 +1,56 @@
-import type { Finding } from '../diagnostics/finding.ts';
-import { nearest } from '../diagnostics/nearest.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import { nearestMatch } from '../diagnostics/nearest.ts';
 import { uniqueBy } from '../diagnostics/unique.ts';
-import { type ConfFile, confNames, sessionVariables } from '../releases/conf-names.ts';
-import { NOT_GLOBAL, variableNames } from '../releases/variables.ts';
-import type { Line, Lines } from '../schema/settings.ts';
-import { isCompiled, refuseKey } from './conf.ts';
-import type { Draft } from './draft.ts';
+import { type ConfFile, knownConfKeys, sessionVariables } from '../releases/conf-names.ts';
+import { knownSqlVariables, NON_GLOBAL_VARIABLES } from '../releases/variables.ts';
+import type { ConfLine, ConfLines } from '../schema/settings.ts';
+import { confKeyRefusal, isCompilerOwnedKey } from './conf.ts';
+import type { ClusterDraft } from './draft.ts';
 import { isStorageKey } from './storage-conf.ts';
 
 /** Warns of lines that belong elsewhere or are misspelt: StarRocks ignores every key that it does not know. */
-export const checkConfNames = ({ hosts, variables }: Draft): Finding[] => [
+export const checkConfNames = ({ hosts, variables }: ClusterDraft): SourceFinding[] => [
   ...variables.flatMap(checkVariable),
-  ...checkLines(once(hosts.flatMap(({ fe_conf }) => fe_conf)), 'fe_conf'),
-  ...checkLines(once(hosts.flatMap(({ be_conf }) => be_conf)), 'be_conf'),
+  ...checkKeyNames(distinctLines(hosts.flatMap(({ fe_conf }) => fe_conf)), 'fe_conf'),
+  ...checkKeyNames(distinctLines(hosts.flatMap(({ be_conf }) => be_conf)), 'be_conf'),
 ];
 
 /** Checks a line of `defaults` only once, not for every host, because the search for the right spelling is slow. */
-const once = (lines: Lines): Lines => uniqueBy(lines, line => line.key.start);
+const distinctLines = (lines: ConfLines): ConfLines => uniqueBy(lines, line => line.key.start);
 
-const checkLines = (lines: Lines, file: ConfFile): Finding[] =>
-  lines.flatMap(({ name, key }): Finding[] => {
-    if (!/^[a-z]/.test(name) || isCompiled(name) || confNames[file].has(name)) return [];
-    const hint = placeOf(name, file);
+const checkKeyNames = (lines: ConfLines, file: ConfFile): SourceFinding[] =>
+  lines.flatMap(({ name, key }): SourceFinding[] => {
+    if (!/^[a-z]/.test(name) || isCompilerOwnedKey(name) || knownConfKeys[file].has(name)) return [];
+    const hint = hintForUnknownKey(name, file);
     const message = `StarRocks ignores \`${name}\`: ${file.replace('_', '.')} has no such key.`;
     return hint === undefined ? [] : [{ code: 'W_CONF_KEY', at: key, message, hint }];
   });
 
 /** Returns what to do with a line, or undefined for a name that a newer release may have. */
-function placeOf(name: string, file: ConfFile): string | undefined {
+function hintForUnknownKey(name: string, file: ConfFile): string | undefined {
   if (sessionVariables.has(name)) return 'It is a variable of SQL: write it under `variables`, at the top of the file.';
   if (file === 'be_conf' && isStorageKey(name))
     return 'Object storage is described once, under `shared_data`: move it there.';
   const other = file === 'fe_conf' ? 'be_conf' : 'fe_conf';
-  if (confNames[other].has(name)) return `Write it under \`${other}\`.`;
-  const near = nearestName(name, confNames[file]);
-  return near === undefined ? undefined : `Did you mean \`${near}\`? ${refuseKey(near, file)?.hint ?? ''}`.trim();
+  if (knownConfKeys[other].has(name)) return `Write it under \`${other}\`.`;
+  const near = nearestName(name, knownConfKeys[file]);
+  return near === undefined ? undefined : `Did you mean \`${near}\`? ${confKeyRefusal(near, file)?.hint ?? ''}`.trim();
 }
 
 const nearestName = (name: string, names: ReadonlySet<string>): string | undefined =>
-  nearest(name, [...names], name.length < 15 ? 1 : 2);
+  nearestMatch(name, [...names], name.length < 15 ? 1 : 2);
 
 /**
  * Checks the name of a global variable. An unknown name that resembles no known one passes: a newer release may have
  * it, and the deploy asks StarRocks.
  */
-function checkVariable({ name, key: at }: Line): Finding[] {
-  if (NOT_GLOBAL.has(name))
+function checkVariable({ name, key: at }: ConfLine): SourceFinding[] {
+  if (NON_GLOBAL_VARIABLES.has(name))
     return [{ code: 'E_VALUE', at, message: `\`SET GLOBAL\` cannot change \`${name}\`.`, hint: 'Delete the line.' }];
-  if (variableNames.has(name)) return [];
+  if (knownSqlVariables.has(name)) return [];
   const message = `StarRocks has no variable \`${name}\`.`;
-  const file = (['fe_conf', 'be_conf'] as const).find(one => confNames[one].has(name));
-  const near = file === undefined ? nearestName(name, variableNames) : undefined;
+  const file = (['fe_conf', 'be_conf'] as const).find(one => knownConfKeys[one].has(name));
+  const near = file === undefined ? nearestName(name, knownSqlVariables) : undefined;
   const hint = file === undefined ? near && `Did you mean \`${near}\`?` : `Write it under \`defaults.${file}\`.`;
   if (!/^[a-z][a-z0-9_]*$/.test(name))
     return [{ code: 'E_VALUE', at, message, hint: hint ?? 'A name has lower-case letters, digits and `_`.' }];

@@ -1,23 +1,24 @@
-import type { Finding } from '../diagnostics/finding.ts';
-import { optionsIn } from '../emit/conf.ts';
-import { homeOf } from '../emit/service-folders.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import { splitJavaOptions } from '../emit/conf.ts';
+import { starRocksHome } from '../emit/service-folders.ts';
 import { isFeDefault } from '../releases/fe-default.ts';
-import type { Lines } from '../schema/settings.ts';
-import { text } from '../source/node.ts';
-import { isCompiled, LONGEST_VALUE } from './conf.ts';
-import { confFolder, containerFiles, takesFile } from './container-files.ts';
-import type { Draft } from './draft.ts';
+import type { ConfLines } from '../schema/settings.ts';
+import { textValue } from '../source/node.ts';
+import { isCompilerOwnedKey, MAX_CONF_VALUE_LENGTH } from './conf.ts';
+import { acceptsMount, containerConfFolder, containerFiles } from './container-files.ts';
+import type { ClusterDraft } from './draft.ts';
 import { checkEachHost } from './each-host.ts';
 
 type Kind = 'fe' | 'be';
 
 /** Refuses paths that a container does not have. StarRocks would not start, or write into the container's own disk. */
-export const checkConfPaths = (draft: Draft): Finding[] =>
+export const checkConfPaths = (draft: ClusterDraft): SourceFinding[] =>
   checkEachHost(draft, ({ fe_conf, fe_files, be_conf, be_files }) => [
     // Skip lines that repeat the FE's default: the FE behaves the same without them.
     ...checkLines(
       fe_conf.filter(
-        ({ name, value }) => isFeDefault(name, text(value)?.value ?? '', draft.starrocks.version?.value ?? '') !== true,
+        ({ name, value }) =>
+          isFeDefault(name, textValue(value)?.value ?? '', draft.starrocks.version?.value ?? '') !== true,
       ),
       fe_files,
       'fe',
@@ -26,19 +27,19 @@ export const checkConfPaths = (draft: Draft): Finding[] =>
   ]);
 
 /** Warns of files that JVM options name and that a container does not have. A JVM may start and work without them. */
-export const checkJavaPaths = (draft: Draft): Finding[] =>
+export const checkJavaPaths = (draft: ClusterDraft): SourceFinding[] =>
   checkEachHost(draft, host =>
-    (['fe', 'be'] as const).flatMap((kind): Finding[] => {
+    (['fe', 'be'] as const).flatMap((kind): SourceFinding[] => {
       const written = host[`${kind}_java_options`];
       if (written === undefined || (kind === 'fe' ? host.fe === null : host.be.length === 0)) return [];
-      const isThere = pathsOf(host[`${kind}_files`], kind);
-      const paths = optionsIn(written.value).flatMap(option => readByJava.exec(option)?.[1] ?? []);
+      const isThere = containerPathTest(host[`${kind}_files`], kind);
+      const paths = splitJavaOptions(written.value).flatMap(option => readByJava.exec(option)?.[1] ?? []);
       const missing = [...new Set(paths)].filter(path => !isThere(path));
       if (missing.length === 0) return [];
       const entries = missing.map(path => entryFor(path, kind));
       const message = `\`${kind}_java_options\` names ${missing.map(path => `\`${path}\``).join(' and ')}, which the container does not have.`;
       const hint = entries.includes(undefined)
-        ? `Name a file in \`${confFolder(kind)}\`, and bring it there with \`${kind}_files\`.`
+        ? `Name a file in \`${containerConfFolder(kind)}\`, and bring it there with \`${kind}_files\`.`
         : `Bring it from the machine: \`${kind}_files: { ${entries.join(', ')} }\`.`;
       return [{ code: 'W_CONF_PATH', at: written.at, message, hint }];
     }),
@@ -49,27 +50,27 @@ const readByJava =
   /^-(?:javaagent:|agentpath:|D[\w.-]*(?:conf|config|configuration|configurationFile|config\.file|keytab|keytab\.file|policy|store)==?)(?:file:(?:\/\/)?)?(\/[\w./@+-]+)(?:=|$)/i;
 
 /** Returns a function that tells whether a path exists in the container. */
-function pathsOf(files: Lines, kind: Kind): (path: string) => boolean {
+function containerPathTest(files: ConfLines, kind: Kind): (path: string) => boolean {
   const mounted = containerFiles(files, kind).map(({ target }) => target);
   return path =>
-    ofImage.test(path) ||
-    ofStarRocks(kind).test(path) ||
+    IMAGE_FOLDERS.test(path) ||
+    starRocksPaths(kind).test(path) ||
     mounted.some(one => path === one || path.startsWith(`${one}/`));
 }
 
-function checkLines(lines: Lines, files: Lines, kind: Kind): Finding[] {
-  const isThere = pathsOf(files, kind);
-  return lines.flatMap(({ name, value }): Finding[] => {
-    const written = text(value);
+function checkLines(lines: ConfLines, files: ConfLines, kind: Kind): SourceFinding[] {
+  const isThere = containerPathTest(files, kind);
+  return lines.flatMap(({ name, value }): SourceFinding[] => {
+    const written = textValue(value);
     // `checkConf` already refuses a value that is too long.
-    if (written === undefined || written.value.length > LONGEST_VALUE) return [];
+    if (written === undefined || written.value.length > MAX_CONF_VALUE_LENGTH) return [];
     const paths = written.value
-      .replaceAll('${STARROCKS_HOME}', homeOf(kind))
+      .replaceAll('${STARROCKS_HOME}', starRocksHome(kind))
       // In the images, this is a link to the folder of the BE.
       .replaceAll('/opt/starrocks/cn/', '/opt/starrocks/be/')
       .split(/[;,]/);
     const missing = paths.find(path => path.startsWith('/') && !isThere(path))?.replace(/(?<=.)\/+$/, '');
-    if (missing === undefined || isCompiled(name) || !/^[a-z]/.test(name)) return [];
+    if (missing === undefined || isCompilerOwnedKey(name) || !/^[a-z]/.test(name)) return [];
     return [
       {
         code: 'E_CONF_PATH',
@@ -83,11 +84,11 @@ function checkLines(lines: Lines, files: Lines, kind: Kind): Finding[] {
 
 /** Returns the entry of `fe_files` or `be_files` that brings a path into the container, or undefined if none may. */
 function entryFor(missing: string, kind: Kind): string | undefined {
-  const beside = `${confFolder(kind)}/`;
+  const beside = `${containerConfFolder(kind)}/`;
   const [key, source] = missing.startsWith(beside)
     ? [missing.slice(beside.length), '/path/on/the/machine']
     : [missing, missing];
-  return takesFile(kind, key, source) ? `${key}: ${source}` : undefined;
+  return acceptsMount(kind, key, source) ? `${key}: ${source}` : undefined;
 }
 
 function hintFor(name: string, missing: string, kind: Kind): string {
@@ -100,10 +101,10 @@ function hintFor(name: string, missing: string, kind: Kind): string {
 }
 
 /** Folders that the images have besides StarRocks. */
-const ofImage = /^\/(usr|lib|lib64|bin|tmp|dev|proc|etc\/ssl)(\/|$)/;
+const IMAGE_FOLDERS = /^\/(usr|lib|lib64|bin|tmp|dev|proc|etc\/ssl)(\/|$)/;
 
 /** Mounted folders of a service, and what its image has. */
-const ofStarRocks = (kind: Kind): RegExp =>
+const starRocksPaths = (kind: Kind): RegExp =>
   new RegExp(
-    `^${homeOf(kind)}/(${kind === 'fe' ? 'meta|log|plugins|webroot|small_files|temp_dir|caches|spark_launcher_log' : 'storage(-\\d+)?|log|www'}|lib|bin|conf/(${kind}\\.conf|core-site\\.xml|hadoop_env\\.sh|udf_security\\.policy|log4j2\\.properties))(/|$)`,
+    `^${starRocksHome(kind)}/(${kind === 'fe' ? 'meta|log|plugins|webroot|small_files|temp_dir|caches|spark_launcher_log' : 'storage(-\\d+)?|log|www'}|lib|bin|conf/(${kind}\\.conf|core-site\\.xml|hadoop_env\\.sh|udf_security\\.policy|log4j2\\.properties))(/|$)`,
   );

@@ -1,64 +1,66 @@
-import type { Finding, Reason } from '../diagnostics/finding.ts';
-import { milliseconds } from '../forms/amounts.ts';
-import { readKind } from '../forms/kinds.ts';
-import { type ConfKind, confKind, largestOf } from '../releases/conf-names.ts';
-import type { ConfReader } from '../schema/keys.ts';
-import { type Lines, valueText } from '../schema/settings.ts';
-import { isCompiled, LONGEST_VALUE } from './conf.ts';
-import type { Draft } from './draft.ts';
+import type { MessageAndHint, SourceFinding } from '../diagnostics/finding.ts';
+import { parseDurationMs } from '../forms/amounts.ts';
+import { normalizeKind } from '../forms/kinds.ts';
+import { type ConfValueKind, confValueKind, maxConfInteger } from '../releases/conf-names.ts';
+import type { ConfMappingKind } from '../schema/keys.ts';
+import { type ConfLines, confValueText } from '../schema/settings.ts';
+import { isCompilerOwnedKey, MAX_CONF_VALUE_LENGTH } from './conf.ts';
+import type { ClusterDraft } from './draft.ts';
 import { parseSize } from './size.ts';
-import { truthWord } from './truth-word.ts';
+import { parseBooleanWord } from './truth-word.ts';
 
 /** The result of checking a conf value. Both fields are absent if StarRocks reads the value as intended. */
-export interface ConfValue {
+export interface ConfValueReading {
   /** The text to write instead, so that StarRocks reads the intended value. */
   readonly clean?: string;
-  readonly wrong?: Reason;
+  readonly wrong?: MessageAndHint;
 }
 
 /** Refuses values that StarRocks reads in another way than people, or with which a node does not start. */
-export const checkConfValues = ({ hosts, shared_data, backup }: Draft): Finding[] => [
+export const checkConfValues = ({ hosts, shared_data, backup }: ClusterDraft): SourceFinding[] => [
   ...hosts.flatMap(({ fe_conf, be_conf }) => [...check(fe_conf, 'fe_conf'), ...check(be_conf, 'be_conf')]),
   ...[shared_data, backup].flatMap(bucket => check(bucket?.properties ?? [], 'volume')),
 ];
 
-const check = (lines: Lines, reader: ConfReader): Finding[] =>
+const check = (lines: ConfLines, reader: ConfMappingKind): SourceFinding[] =>
   lines.flatMap(({ name, value }) => {
-    const { wrong } = readConfValue(name, valueText(value), reader);
+    const { wrong } = readConfValue(name, confValueText(value), reader);
     return wrong === undefined ? [] : [{ code: 'E_TYPE', at: value.at, ...wrong }];
   });
 
 /** Keys whose values other rules check. */
-const checked = /(_port|log_roll_(num|size_mb))$/;
+const CHECKED_BY_OTHER_RULES = /(_port|log_roll_(num|size_mb))$/;
 
 /** @param name the key, which says of which kind its value is */
-export function readConfValue(name: string, text: string, reader: ConfReader): ConfValue {
+export function readConfValue(name: string, text: string, reader: ConfMappingKind): ConfValueReading {
   // `checkConf` already refuses a value that is too long.
-  if (text === '' || text.length > LONGEST_VALUE || text.includes('${') || isCompiled(name)) return {};
+  if (text === '' || text.length > MAX_CONF_VALUE_LENGTH || text.includes('${') || isCompilerOwnedKey(name)) return {};
   const kind = kindOf(name, reader);
-  if (kind === undefined || kind === 'truth') return readTruth(name, text, reader, kind === 'truth');
+  if (kind === undefined || kind === 'truth') return readBoolean(name, text, reader, kind === 'truth');
   // Write `30.0` as `30` for a duration: a BE holds durations as integers, which take no fraction.
-  const [, whole] = times.some(([end]) => end.test(name)) ? (/^0*(\d+)(?:\.0{1,2})?$/.exec(text) ?? []) : [];
+  const [, whole] = TIME_UNIT_SUFFIXES.some(([end]) => end.test(name))
+    ? (/^0*(\d+)(?:\.0{1,2})?$/.exec(text) ?? [])
+    : [];
   if (whole !== undefined && whole !== text) return { clean: whole };
   const clean = forms[kind].form.test(text) ? text : numberIn(text, kind, name);
   const node = reader === 'be_conf' ? 'a BE' : 'an FE';
-  if (clean !== undefined && reader !== 'volume' && kind === 'whole' && !checked.test(name)) {
-    const largest = largestOf(reader, name);
+  if (clean !== undefined && reader !== 'volume' && kind === 'whole' && !CHECKED_BY_OTHER_RULES.test(name)) {
+    const largest = maxConfInteger(reader, name);
     const [limit, bound, side] = clean.startsWith('-') ? [-largest - 1n, 'least', 'more'] : [largest, 'most', 'less'];
     const message = `\`${name}\` is at ${bound} ${limit}, and ${node} does not start with \`${text}\`.`;
     if (!forms.whole.form.test(clean) || BigInt(clean) > largest || BigInt(clean) < -largest - 1n)
       return { wrong: { message, hint: `Write ${limit} or ${side}.` } };
   }
   if (clean !== undefined) return clean === text ? {} : { clean };
-  if (checked.test(name) && Number.isNaN(Number(text))) return {};
+  if (CHECKED_BY_OTHER_RULES.test(name) && Number.isNaN(Number(text))) return {};
   const effect = kind === 'memory' ? 'does not read' : 'does not start with';
   const message = `\`${name}\` is ${forms[kind].what}, and ${node} ${effect} \`${text}\`.`;
   return { wrong: { message, hint: hintFor(text, kind) } };
 }
 
-function kindOf(name: string, reader: ConfReader): ConfKind | undefined {
+function kindOf(name: string, reader: ConfMappingKind): ConfValueKind | undefined {
   if (reader === 'volume') return /\.(enable|use)_/.test(name) ? 'truth' : undefined;
-  return confKind(reader, name);
+  return confValueKind(reader, name);
 }
 
 /**
@@ -66,9 +68,9 @@ function kindOf(name: string, reader: ConfReader): ConfKind | undefined {
  * and does not start with another text (ConfigBase.java, configbase.cpp).
  * @param isKnown the key takes only true and false; others may mean something else by `1`
  */
-function readTruth(name: string, text: string, reader: ConfReader, isKnown: boolean): ConfValue {
-  const known = isKnown ? readKind('truth', text) : undefined;
-  const meant = known === undefined ? truthWord(text) : known === 'true';
+function readBoolean(name: string, text: string, reader: ConfMappingKind, isKnown: boolean): ConfValueReading {
+  const known = isKnown ? normalizeKind('truth', text) : undefined;
+  const meant = known === undefined ? parseBooleanWord(text) : known === 'true';
   const isRead = reader === 'be_conf' ? /^(true|false|1|0)$/i.test(text) : /^true$/i.test(text) || meant === false;
   if (isRead || (meant === undefined && !isKnown)) return {};
   if (isKnown && meant !== undefined) return { clean: String(meant) };
@@ -85,7 +87,7 @@ const forms = {
 };
 
 /** The units of time in which keys count, by the ends of their names. */
-const times: readonly (readonly [end: RegExp, milliseconds: number])[] = [
+const TIME_UNIT_SUFFIXES: readonly (readonly [end: RegExp, milliseconds: number])[] = [
   [/_(ms|millis|milliseconds?)$/, 1],
   [/_(s|secs?|seconds?)$/, 1000],
   [/_(min|mins|minutes?)$/, 60_000],
@@ -94,7 +96,7 @@ const times: readonly (readonly [end: RegExp, milliseconds: number])[] = [
 ];
 
 /** The units of size in which keys count, by the ends of their names. */
-const sizes: readonly (readonly [end: RegExp, bytes: number])[] = [
+const SIZE_UNIT_SUFFIXES: readonly (readonly [end: RegExp, bytes: number])[] = [
   [/_bytes$/, 1],
   [/_(mb|mbytes)$/, 2 ** 20],
   [/_gb$/, 2 ** 30],
@@ -108,27 +110,27 @@ function numberIn(text: string, kind: keyof typeof forms, name: string): string 
   const isRead = (clean: string): boolean => forms[kind].form.test(clean);
   if (kind === 'memory') {
     const [, amount, unit] = /^(\d*\.?\d+) *([KMGT])i?b$/i.exec(text) ?? [];
-    return amount === undefined ? readKind('share', text, isRead) : `${amount}${unit}`;
+    return amount === undefined ? normalizeKind('share', text, isRead) : `${amount}${unit}`;
   }
   // `1,500` is ambiguous where fractions are allowed: many countries write 1.5 that way.
   if (kind === 'number' && /^\d+,\d+$/.test(text)) return undefined;
-  const whole = readKind('whole', text, isRead);
+  const whole = normalizeKind('whole', text, isRead);
   if (whole !== undefined) return whole;
-  const [, bytesOfUnit = Number.NaN] = sizes.find(([end]) => end.test(name)) ?? [];
+  const [, bytesOfUnit = Number.NaN] = SIZE_UNIT_SUFFIXES.find(([end]) => end.test(name)) ?? [];
   const amount = (bytesIn(text) ?? Number.NaN) / bytesOfUnit;
   if (Number.isInteger(amount)) return String(amount);
-  const [, unit = 0] = times.find(([end]) => end.test(name)) ?? [];
-  const count = unit === 0 ? Number.NaN : (milliseconds(text) ?? Number.NaN) / unit;
+  const [, unit = 0] = TIME_UNIT_SUFFIXES.find(([end]) => end.test(name)) ?? [];
+  const count = unit === 0 ? Number.NaN : (parseDurationMs(text) ?? Number.NaN) / unit;
   if (Number.isInteger(count)) return String(count);
   if (!/_percent(age)?$/.test(name)) return undefined;
-  const [, percent] = /^(\d+(?:\.\d+)?) *%$/.exec(readKind('share', text) ?? text) ?? [];
+  const [, percent] = /^(\d+(?:\.\d+)?) *%$/.exec(normalizeKind('share', text) ?? text) ?? [];
   return percent !== undefined && Number(percent) > 0 && isRead(percent) ? percent : undefined;
 }
 
 /** Returns the bytes of an amount. One such as `1.1G`, which is not a whole number of bytes, is rounded down to MiB. */
 function bytesIn(text: string): number | undefined {
-  const exact = readKind('bytes', text);
-  return exact === undefined ? parseSize(readKind('size', text) ?? '') : Number(exact);
+  const exact = normalizeKind('bytes', text);
+  return exact === undefined ? parseSize(normalizeKind('size', text) ?? '') : Number(exact);
 }
 
 function hintFor(text: string, kind: keyof typeof forms): string {

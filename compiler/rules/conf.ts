@@ -1,22 +1,22 @@
-import type { Finding, Reason } from '../diagnostics/finding.ts';
-import { nearest } from '../diagnostics/nearest.ts';
-import { readKind } from '../forms/kinds.ts';
+import type { MessageAndHint, SourceFinding } from '../diagnostics/finding.ts';
+import { nearestMatch } from '../diagnostics/nearest.ts';
+import { normalizeKind } from '../forms/kinds.ts';
 import { bePortNames, fePortNames } from '../ports/names.ts';
-import { type ConfFile, onlyTrueOrFalse } from '../releases/conf-names.ts';
+import { type ConfFile, STRICT_BOOLEAN_KEYS } from '../releases/conf-names.ts';
 import { isAtLeast } from '../releases/order.ts';
-import { type Line, type Lines, linesText, valueText } from '../schema/settings.ts';
-import type { Node } from '../source/node.ts';
+import { type ConfLine, type ConfLines, confLinesAsRecord, confValueText } from '../schema/settings.ts';
+import type { YamlNode } from '../source/node.ts';
 import type { Span } from '../source/span.ts';
-import type { Draft, DraftHost } from './draft.ts';
-import { isReserved } from './environment.ts';
-import { insteadOfJavaLine } from './java-options.ts';
+import type { ClusterDraft, DraftHost } from './draft.ts';
+import { isReservedEnvName } from './environment.ts';
+import { hintForJavaOptsLine } from './java-options.ts';
 import { asksForSharedData } from './run-mode.ts';
-import { checkSecrets, ofConf } from './secret-conf.ts';
-import { isStorageKey, secretsOfStorage, writeSharedData } from './storage-conf.ts';
-import { truthWord } from './truth-word.ts';
+import { checkPlaintextConfSecrets, confSecrets } from './secret-conf.ts';
+import { checkStorageSecrets, isStorageKey, sharedDataHint } from './storage-conf.ts';
+import { parseBooleanWord } from './truth-word.ts';
 
 /** Keys that the compiler writes itself, each with the hint for the user. */
-const owned: ReadonlyMap<string, string> = new Map(
+const COMPILER_OWNED_KEYS: ReadonlyMap<string, string> = new Map(
   Object.entries({
     ...Object.fromEntries(fePortNames.map(name => [name, 'Write it under `defaults.ports`.'])),
     ...Object.fromEntries(bePortNames.map(name => [name, 'Write it under `ports`.'])),
@@ -51,23 +51,23 @@ const inContainer = /^(\$\{STARROCKS_HOME\}|\/opt\/starrocks\/)/;
  * Paths that the compiler writes itself, but that 0.1.0 let users set. A line with exactly this value is harmless, so
  * it is still accepted.
  */
-export const ownPlaces: Readonly<Record<string, string>> = {
+export const COMPILER_CONF_PATHS: Readonly<Record<string, string>> = {
   spill_local_storage_dir: '/opt/starrocks/be/storage/spill',
   plugin_dir: '/opt/starrocks/fe/plugins',
   profile_log_dir: '/opt/starrocks/fe/log',
 };
 
-const isOwnPlace = (name: string, value: Node): boolean =>
-  value.kind === 'scalar' && Object.hasOwn(ownPlaces, name) && ownPlaces[name] === value.value;
+const repeatsCompilerPath = (name: string, value: YamlNode): boolean =>
+  value.kind === 'scalar' && Object.hasOwn(COMPILER_CONF_PATHS, name) && COMPILER_CONF_PATHS[name] === value.value;
 
 /** Tells whether the compiler writes this key of a conf file itself. */
-export const isCompiled = (key: string): boolean => owned.has(key);
+export const isCompilerOwnedKey = (key: string): boolean => COMPILER_OWNED_KEYS.has(key);
 
 /** These keys break the quorum or the metadata at a later start if they stay in a conf file. */
 const recovery = ['bdbje_reset_election_group', 'metadata_failure_recovery', 'start_with_incomplete_meta'];
 
 /** If they are on, these keys lock the deploy out of the cluster, or the FEs out of each other. */
-const locksOut: ReadonlyMap<string, Reason> = new Map(
+const locksOut: ReadonlyMap<string, MessageAndHint> = new Map(
   Object.entries({
     ssl_force_secure_transport: {
       message:
@@ -84,46 +84,46 @@ const locksOut: ReadonlyMap<string, Reason> = new Map(
 
 const kindOf = (file: string): 'fe' | 'be' => (file === 'fe_conf' ? 'fe' : 'be');
 
-interface Gone {
+interface RetiredKey {
   /** The first series that ignores the key. */
   readonly since: string;
   /** The key that replaces it; null if there is none. */
   readonly instead: string | null;
 }
 
-const gone = (since: string, instead: string | null = null): Gone => ({ since, instead });
+const retiredSince = (since: string, instead: string | null = null): RetiredKey => ({ since, instead });
 
 /**
  * Keys that StarRocks no longer reads, from Config.java, config.h and the release notes. A node starts with them all
  * the same, so nobody else reports them.
  */
-const ignored: Readonly<Record<ConfFile, Readonly<Record<string, Gone>>>> = {
-  fe_conf: { mysql_service_nio_enabled: gone('3.5') },
+const RETIRED_KEYS: Readonly<Record<ConfFile, Readonly<Record<string, RetiredKey>>>> = {
+  fe_conf: { mysql_service_nio_enabled: retiredSince('3.5') },
   be_conf: {
-    datacache_disk_path: gone('3.4'),
-    datacache_meta_path: gone('3.4'),
-    block_cache_disk_path: gone('4.0'),
-    block_cache_meta_path: gone('4.0'),
-    block_cache_disk_size: gone('4.0', 'datacache_disk_size'),
-    block_cache_mem_size: gone('4.0', 'datacache_mem_size'),
-    block_cache_engine: gone('4.0'),
-    datacache_engine: gone('4.0'),
-    datacache_tiered_cache_enable: gone('4.0'),
-    datacache_auto_adjust_enable: gone('4.0', 'enable_datacache_disk_auto_adjust'),
-    datacache_disk_high_level: gone('4.0', 'disk_high_level'),
-    datacache_disk_safe_level: gone('4.0', 'disk_safe_level'),
-    datacache_disk_low_level: gone('4.0', 'disk_low_level'),
-    storage_page_cache_limit: gone('4.0', 'datacache_mem_size'),
+    datacache_disk_path: retiredSince('3.4'),
+    datacache_meta_path: retiredSince('3.4'),
+    block_cache_disk_path: retiredSince('4.0'),
+    block_cache_meta_path: retiredSince('4.0'),
+    block_cache_disk_size: retiredSince('4.0', 'datacache_disk_size'),
+    block_cache_mem_size: retiredSince('4.0', 'datacache_mem_size'),
+    block_cache_engine: retiredSince('4.0'),
+    datacache_engine: retiredSince('4.0'),
+    datacache_tiered_cache_enable: retiredSince('4.0'),
+    datacache_auto_adjust_enable: retiredSince('4.0', 'enable_datacache_disk_auto_adjust'),
+    datacache_disk_high_level: retiredSince('4.0', 'disk_high_level'),
+    datacache_disk_safe_level: retiredSince('4.0', 'disk_safe_level'),
+    datacache_disk_low_level: retiredSince('4.0', 'disk_low_level'),
+    storage_page_cache_limit: retiredSince('4.0', 'datacache_mem_size'),
   },
 };
 
 // StarRocks passes upper-case lines through the shell's `eval`, so they are commands, not settings.
 const confKey = /^[a-z][a-z0-9_]*$/;
 
-export const LONGEST_VALUE = 1024;
-const confValue = new RegExp(`^[ -~]{1,${LONGEST_VALUE}}$`);
+export const MAX_CONF_VALUE_LENGTH = 1024;
+const confValue = new RegExp(`^[ -~]{1,${MAX_CONF_VALUE_LENGTH}}$`);
 
-export function checkConf({ hosts, shared_data, starrocks: { version } }: Draft): Finding[] {
+export function checkConf({ hosts, shared_data, starrocks: { version } }: ClusterDraft): SourceFinding[] {
   const release = version?.value ?? '';
   return hosts.flatMap(host => {
     const fe: Context = { file: 'fe_conf', release, host, isShared: shared_data !== undefined };
@@ -132,12 +132,12 @@ export function checkConf({ hosts, shared_data, starrocks: { version } }: Draft)
     return [
       ...checkLines(host.fe_conf, fe),
       ...checkLines(host.be_conf, be),
-      ...checkLines(ofConf(host.fe_secrets), fe),
-      ...checkLines(ofConf(host.be_secrets), be),
-      ...checkSecrets(others, host.fe_java_options, 'fe'),
+      ...checkLines(confSecrets(host.fe_secrets), fe),
+      ...checkLines(confSecrets(host.be_secrets), be),
+      ...checkPlaintextConfSecrets(others, host.fe_java_options, 'fe'),
       // With `shared_data`, its own rule refuses these lines.
-      ...(fe.isShared ? [] : secretsOfStorage(host)),
-      ...checkSecrets(host.be_conf, host.be_java_options, 'be'),
+      ...(fe.isShared ? [] : checkStorageSecrets(host)),
+      ...checkPlaintextConfSecrets(host.be_conf, host.be_java_options, 'be'),
     ];
   });
 }
@@ -151,33 +151,34 @@ interface Context {
 }
 
 /** Returns the lines of a user for the conf file, without those that the compiler writes anyway. */
-export const ownConfText = (conf: Lines): Record<string, string> =>
-  linesText(conf.filter(({ name, value }) => !isOwnPlace(name, value)).map(withPlainFalse));
+export const userConfLines = (conf: ConfLines): Record<string, string> =>
+  confLinesAsRecord(conf.filter(({ name, value }) => !repeatsCompilerPath(name, value)).map(withPlainFalse));
 
 /**
  * Writes `false` for words such as `no`, with which the FE would not start. Only the conf file changes and not the
  * declaration, so no node restarts.
  */
-const withPlainFalse = (line: Line): Line =>
-  onlyTrueOrFalse.has(line.name) && readKind('truth', valueText(line.value)) === 'false'
+const withPlainFalse = (line: ConfLine): ConfLine =>
+  STRICT_BOOLEAN_KEYS.has(line.name) && normalizeKind('truth', confValueText(line.value)) === 'false'
     ? { ...line, value: { kind: 'scalar', at: line.value.at, value: false, source: 'false' } }
     : line;
 
-function checkLines(lines: Lines, context: Context): Finding[] {
+function checkLines(lines: ConfLines, context: Context): SourceFinding[] {
   const { file, release } = context;
-  return lines.flatMap(({ name, key, value }): Finding[] => {
-    if (isOwnPlace(name, value)) return [];
+  return lines.flatMap(({ name, key, value }): SourceFinding[] => {
+    if (repeatsCompilerPath(name, value)) return [];
     const written = value.kind === 'scalar' ? String(value.value) : '';
-    const reason = refusePlace(name, written, file) ?? refuseKey(name, file) ?? refuseLockOut(name, written, lines);
-    if (reason === undefined) return [...checkValue(name, value, file), ...withoutEffect(name, key, file, release)];
+    const reason =
+      refuseContainerPath(name, written, file) ?? confKeyRefusal(name, file) ?? refuseLockOut(name, written, lines);
+    if (reason === undefined) return [...checkValue(name, value, file), ...warnOfRetiredKey(name, key, file, release)];
     // The line must go, so advice about its value would lead nowhere.
     return [{ code: 'E_CONF_KEY', at: key, ...reason, hint: hintByValue(name, written, context) ?? reason.hint }];
   });
 }
 
-function checkValue(name: string, value: Node, file: ConfFile): Finding[] {
+function checkValue(name: string, value: YamlNode, file: ConfFile): SourceFinding[] {
   if (value.kind !== 'scalar' || typeof value.value !== 'string') return [];
-  const refuse = (code: Finding['code'], message: string, hint: string): Finding[] => [
+  const refuse = (code: SourceFinding['code'], message: string, hint: string): SourceFinding[] => [
     { code, at: value.at, message, hint },
   ];
   const [variable] = /\$\{(?!STARROCKS_HOME\})[^}]*\}/.exec(value.value) ?? [];
@@ -188,11 +189,11 @@ function checkValue(name: string, value: Node, file: ConfFile): Finding[] {
       `Keep the whole value in a variable of the run: \`${kindOf(file)}_secrets: { ${name}: ${name.toUpperCase()} }\`.`,
     );
   if (value.value === '') return refuse('E_TYPE', `\`${name}\` is empty.`, 'Write a value, or delete the line.');
-  if (isPlain(value.value)) return [];
+  if (isPlainConfValue(value.value)) return [];
   return refuse(
     'E_CHARACTER',
     `StarRocks would not read the value of \`${name}\` as it is written.`,
-    `Write one line of at most ${LONGEST_VALUE} ASCII characters that has no blanks at its ends and does not begin with \`#\`.`,
+    `Write one line of at most ${MAX_CONF_VALUE_LENGTH} ASCII characters that has no blanks at its ends and does not begin with \`#\`.`,
   );
 }
 
@@ -200,12 +201,12 @@ function checkValue(name: string, value: Node, file: ConfFile): Finding[] {
 function hintByValue(name: string, written: string, { file, release, host, isShared }: Context): string | undefined {
   const kind = kindOf(file);
   if (name === 'run_mode' && file === 'fe_conf' && !isShared && asksForSharedData(host.fe_conf))
-    return `${writeSharedData(host)} That replaces this line, and those about the storage.`;
+    return `${sharedDataHint(host)} That replaces this line, and those about the storage.`;
   if (name === 'storage_root_path' && (isShared || asksForSharedData(host.fe_conf)))
     return 'Compute nodes keep only a cache: write its folders as `cn.cache`.';
   if (name === 'LOG_DIR' && /^\/[\w./-]+$/.test(written))
     return `Write the folder on the machine as \`folders.${kind}_log\`.`;
-  return isJavaLine(name) && written !== '' ? insteadOfJavaLine(written, kind, release) : undefined;
+  return isJavaLine(name) && written !== '' ? hintForJavaOptsLine(written, kind, release) : undefined;
 }
 
 const isJavaLine = (name: string): boolean => /^JAVA_OPTS(_|$)/.test(name);
@@ -213,15 +214,15 @@ const isJavaLine = (name: string): boolean => /^JAVA_OPTS(_|$)/.test(name);
 /** Returns the key of cluster.yaml for the folder on the machine, or undefined if there is none. */
 function keyOfFolder(name: string, file: ConfFile): string | undefined {
   if (name.endsWith('_log_dir')) return `folders.${kindOf(file)}_log`;
-  return /`((?:folders|be)\.\w+)`/.exec(owned.get(name) ?? '')?.[1];
+  return /`((?:folders|be)\.\w+)`/.exec(COMPILER_OWNED_KEYS.get(name) ?? '')?.[1];
 }
 
 /**
  * Refuses a container path under a key that the compiler owns. The hint covers StarRocks without containers too, which
  * is often installed in /opt/starrocks, so the path may hold real data.
  */
-function refusePlace(name: string, place: string, file: ConfFile): Reason | undefined {
-  if (!owned.has(name) || !inContainer.test(place)) return undefined;
+function refuseContainerPath(name: string, place: string, file: ConfFile): MessageAndHint | undefined {
+  if (!COMPILER_OWNED_KEYS.has(name) || !inContainer.test(place)) return undefined;
   const key = keyOfFolder(name, file);
   const onMachine = ` But if StarRocks runs without a container so far, write the folder on the machine as \`${key}\`.`;
   return {
@@ -231,15 +232,15 @@ function refusePlace(name: string, place: string, file: ConfFile): Reason | unde
 }
 
 /** Refuses a key that would lock the deploy out, unless it is switched off, which is its default. */
-function refuseLockOut(name: string, written: string, lines: Lines): Reason | undefined {
-  if (written === '0' || truthWord(written) === false) return undefined;
+function refuseLockOut(name: string, written: string, lines: ConfLines): MessageAndHint | undefined {
+  if (written === '0' || parseBooleanWord(written) === false) return undefined;
   // The deploy and the scripts in the containers speak TLS where an FE insists on it.
   const speaksTls = name === 'ssl_force_secure_transport' && lines.some(line => line.name === 'ssl_keystore_location');
   return speaksTls ? undefined : locksOut.get(name);
 }
 
-function withoutEffect(name: string, at: Span, file: ConfFile, release: string): Finding[] {
-  const key = Object.hasOwn(ignored[file], name) ? ignored[file][name] : undefined;
+function warnOfRetiredKey(name: string, at: Span, file: ConfFile, release: string): SourceFinding[] {
+  const key = Object.hasOwn(RETIRED_KEYS[file], name) ? RETIRED_KEYS[file][name] : undefined;
   if (key === undefined || !isAtLeast(release, `${key.since}.0`)) return [];
   return [
     {
@@ -251,13 +252,13 @@ function withoutEffect(name: string, at: Span, file: ConfFile, release: string):
   ];
 }
 
-export const isPlain = (value: string): boolean =>
+export const isPlainConfValue = (value: string): boolean =>
   confValue.test(value) && value === value.trim() && !/^[#!]/.test(value);
 
-export function refuseKey(name: string, file: string): Reason | undefined {
+export function confKeyRefusal(name: string, file: string): MessageAndHint | undefined {
   const hint = isJavaLine(name)
     ? `Write the heap of an FE as \`resources.fe_heap\`, and other options as \`${kindOf(file)}_java_options\`.`
-    : owned.get(name);
+    : COMPILER_OWNED_KEYS.get(name);
   if (hint !== undefined)
     return { message: `\`${name}\` is written by the compiler and cannot be set in \`${file}\`.`, hint };
   if (recovery.includes(name)) {
@@ -268,10 +269,11 @@ export function refuseKey(name: string, file: string): Reason | undefined {
   }
   if (confKey.test(name)) return undefined;
 
-  const near = nearest(name.toLowerCase(), [...owned.keys()]);
+  const near = nearestMatch(name.toLowerCase(), [...COMPILER_OWNED_KEYS.keys()]);
   return {
     message: `\`${name}\` is not a key of a conf file: StarRocks runs upper-case lines as shell commands.`,
-    hint: near === undefined ? insteadOf(name, file) : `Did you mean \`${near}\`? ${owned.get(near) ?? ''}`,
+    hint:
+      near === undefined ? insteadOf(name, file) : `Did you mean \`${near}\`? ${COMPILER_OWNED_KEYS.get(near) ?? ''}`,
   };
 }
 
@@ -279,6 +281,6 @@ export function refuseKey(name: string, file: string): Reason | undefined {
 function insteadOf(name: string, file: string): string {
   if (!/^[A-Z][A-Z0-9_]*$/.test(name)) return 'A key holds lower-case letters, digits and `_`.';
   if (name === 'JAVA_HOME') return 'Delete the line: the image has its own Java.';
-  if (isReserved(name)) return 'Delete the line: the container has its own value.';
+  if (isReservedEnvName(name)) return 'Delete the line: the container has its own value.';
   return `If it is an environment variable, write it under \`${kindOf(file)}_env\`.`;
 }

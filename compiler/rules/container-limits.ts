@@ -1,19 +1,19 @@
-import type { Finding } from '../diagnostics/finding.ts';
-import { definitions } from '../schema/cluster-yaml.ts';
-import { valueText } from '../schema/settings.ts';
-import type { Placed } from '../source/span.ts';
-import type { Draft, DraftHost } from './draft.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import { schemaDefinitions } from '../schema/cluster-yaml.ts';
+import { confValueText } from '../schema/settings.ts';
+import type { Located } from '../source/span.ts';
+import type { ClusterDraft, DraftHost } from './draft.ts';
 import { checkEachHost } from './each-host.ts';
 
 /**
  * Refuses CPU sets, users and limits that are well-formed, but with which the container or its node would not start.
  */
-export const checkContainerLimits = (draft: Draft): Finding[] =>
+export const checkContainerLimits = (draft: ClusterDraft): SourceFinding[] =>
   checkEachHost(draft, host => [
-    ...checkSet(host.resources.memory_nodes, NUMA_NODES),
+    ...checkCpuOrNodeSet(host.resources.memory_nodes, NUMA_NODES),
     ...host.be.flatMap(({ cpuset, memory_nodes }) => [
-      ...checkSet(cpuset, CPUS),
-      ...checkSet(memory_nodes, NUMA_NODES),
+      ...checkCpuOrNodeSet(cpuset, CPUS),
+      ...checkCpuOrNodeSet(memory_nodes, NUMA_NODES),
     ]),
     ...checkOwner(host.run_as),
     ...checkOpenFiles(host),
@@ -23,9 +23,9 @@ export const checkContainerLimits = (draft: Draft): Finding[] =>
 const CPUS = { name: 'CPU', count: 8192 };
 const NUMA_NODES = { name: 'NUMA node', count: 1024 };
 
-function checkSet(set: Placed<string> | undefined, { name, count }: typeof CPUS): Finding[] {
-  if (set === undefined || !new RegExp(definitions.cpuset.pattern).test(set.value)) return [];
-  const refuse = (message: string, hint: string): Finding[] => [{ code: 'E_RANGE', at: set.at, message, hint }];
+function checkCpuOrNodeSet(set: Located<string> | undefined, { name, count }: typeof CPUS): SourceFinding[] {
+  if (set === undefined || !new RegExp(schemaDefinitions.cpuset.pattern).test(set.value)) return [];
+  const refuse = (message: string, hint: string): SourceFinding[] => [{ code: 'E_RANGE', at: set.at, message, hint }];
   for (const range of set.value.split(',')) {
     const [from = 0, to = from] = range.split('-').map(Number);
     if (Math.max(from, to) >= count)
@@ -44,7 +44,7 @@ const LARGEST_ID = 2 ** 32 - 2;
 /** `deploy`, `deploy:staff` or `1000:staff` */
 const OWNER_BY_NAME = /^(?=(.*:)?[a-z_])\w[\w.-]*(:\w[\w.-]*)?$/i;
 
-function checkOwner(owner: Placed<string> | undefined): Finding[] {
+function checkOwner(owner: Located<string> | undefined): SourceFinding[] {
   if (owner === undefined) return [];
   const [user = '', group] = owner.value.split(':');
   if (/^(root|0)(:(root|0))?$/.test(owner.value)) {
@@ -65,16 +65,16 @@ function checkOwner(owner: Placed<string> | undefined): Finding[] {
 }
 
 /** A BE exits at startup if its limit of open files is lower (config.h, storage_engine.cpp). */
-const LEAST_FILES = { key: 'min_file_descriptor_number', byDefault: 60_000 };
+const MIN_OPEN_FILES = { key: 'min_file_descriptor_number', byDefault: 60_000 };
 
-function checkOpenFiles({ be, be_secrets, ulimits: { nofile } }: DraftHost): Finding[] {
-  const { key, byDefault } = LEAST_FILES;
+function checkOpenFiles({ be, be_secrets, ulimits: { nofile } }: DraftHost): SourceFinding[] {
+  const { key, byDefault } = MIN_OPEN_FILES;
   // The value comes from an environment variable of the run, so it cannot be checked here.
   if (be_secrets.some(({ name }) => name === key)) return [];
-  const limit = nofile?.value ?? definitions.ulimits.properties.nofile.default;
-  return be.flatMap(({ conf }): Finding[] => {
+  const limit = nofile?.value ?? schemaDefinitions.ulimits.properties.nofile.default;
+  return be.flatMap(({ conf }): SourceFinding[] => {
     const line = conf.find(({ name }) => name === key);
-    const least = line === undefined ? byDefault : Number(valueText(line.value));
+    const least = line === undefined ? byDefault : Number(confValueText(line.value));
     const at = (nofile ?? line?.value)?.at;
     if (at === undefined || !(limit < least)) return [];
     const message = `A BE does not start with fewer than ${least} open files, and \`ulimits.nofile\` is ${limit}.`;

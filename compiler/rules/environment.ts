@@ -1,14 +1,14 @@
-import type { Finding, Reason } from '../diagnostics/finding.ts';
-import type { Lines } from '../schema/settings.ts';
-import type { Draft } from './draft.ts';
+import type { MessageAndHint, SourceFinding } from '../diagnostics/finding.ts';
+import type { ConfLines } from '../schema/settings.ts';
+import type { ClusterDraft } from './draft.ts';
 import { checkEachHost } from './each-host.ts';
-import { checkSecretNames, ofEnvironment } from './secret-conf.ts';
+import { checkPlaintextEnvSecrets, envSecrets } from './secret-conf.ts';
 
 /** The keys of cluster.yaml that hold environment variables. */
 type Owner = `${'fe' | 'be'}_${'env' | 'secrets'}`;
 
 /** Variables of the env files that the entrypoints read: they replace those of the container. */
-const compiled: ReadonlySet<string> = new Set([
+const COMPILER_VARIABLES: ReadonlySet<string> = new Set([
   ...['HOST_IP', 'CLUSTER', 'FE_INDEX', 'FE_ROLE', 'FE_HEAP_MIB', 'DEFAULT_REPLICATION_NUM'],
   ...['HTTP_PORT', 'RPC_PORT', 'FE_QUERY_PORT', 'EDIT_LOG_PORT'],
   ...['MASTER_HOST', 'MASTER_FE_HOST', 'MASTER_FE_EDIT_LOG_PORT', 'MASTER_FE_QUERY_PORT', 'FE_HOST'],
@@ -17,7 +17,7 @@ const compiled: ReadonlySet<string> = new Set([
 ]);
 
 /** Variables that the start scripts of StarRocks set anew (start_fe.sh, start_backend.sh, common.sh). */
-const replaced = /^(STARROCKS_(HOME|ROOT)|DORIS_HOME|LOG_DIR|PID_DIR|UDF_RUNTIME_DIR|DATE)$/;
+const START_SCRIPT_VARIABLES = /^(STARROCKS_(HOME|ROOT)|DORIS_HOME|LOG_DIR|PID_DIR|UDF_RUNTIME_DIR|DATE)$/;
 const javaOptions = /^(JAVA_OPTS(_FOR_JDK_\w+)?|LIBHDFS_OPTS)$/;
 const heap = /^FE_(ENABLE_AUTO_JVM_XMX_DETECT|JVM_XMX_PERCENTAGE)$/;
 
@@ -25,21 +25,24 @@ const heap = /^FE_(ENABLE_AUTO_JVM_XMX_DETECT|JVM_XMX_PERCENTAGE)$/;
 export const isReadByJvm = (name: string): boolean => /^(JAVA_TOOL_OPTIONS|JDK_JAVA_OPTIONS|_JAVA_OPTIONS)$/.test(name);
 
 /** Variables that only the entrypoints of StarRocks' images read, which are for Kubernetes. */
-const ofOtherEntrypoints = /^(HOST_TYPE|FE_SERVICE_NAME|CONFIGMAP_MOUNT_PATH|LOG_CONSOLE|POD_\w+)$/;
+const KUBERNETES_VARIABLES = /^(HOST_TYPE|FE_SERVICE_NAME|CONFIGMAP_MOUNT_PATH|LOG_CONSOLE|POD_\w+)$/;
 
-function reasonAgainst(name: string, owner: Owner): Reason | undefined {
-  const refuse = (message: string, hint = 'Delete the line.'): Reason => ({ message: `\`${name}\` ${message}`, hint });
+function reasonAgainst(name: string, owner: Owner): MessageAndHint | undefined {
+  const refuse = (message: string, hint = 'Delete the line.'): MessageAndHint => ({
+    message: `\`${name}\` ${message}`,
+    hint,
+  });
   if (!/^[A-Za-z_][A-Za-z0-9_]*$/.test(name))
     return refuse('is not the name of an environment variable.', 'A name holds letters, digits and `_`.');
-  if (compiled.has(name)) return refuse(`is written by the compiler and cannot be set in \`${owner}\`.`);
+  if (COMPILER_VARIABLES.has(name)) return refuse(`is written by the compiler and cannot be set in \`${owner}\`.`);
   if (javaOptions.test(name))
     return refuse(
       'is replaced by the JVM options of the conf file.',
       `Write the options as \`${owner.slice(0, 2)}_java_options\`.`,
     );
   if (heap.test(name)) return refuse('sets the heap of the FE.', 'Write the heap as `resources.fe_heap`.');
-  if (replaced.test(name)) return refuse("is set by StarRocks' own start scripts.");
-  if (ofOtherEntrypoints.test(name)) return refuse("is read only by the entrypoints of StarRocks' images.");
+  if (START_SCRIPT_VARIABLES.test(name)) return refuse("is set by StarRocks' own start scripts.");
+  if (KUBERNETES_VARIABLES.test(name)) return refuse("is read only by the entrypoints of StarRocks' images.");
   if (name === 'MYSQL_PWD')
     return refuse("is root's password, which no machine needs: the deploy registers the nodes.");
   if (owner.endsWith('secrets') && isReadByJvm(name))
@@ -49,23 +52,23 @@ function reasonAgainst(name: string, owner: Owner): Reason | undefined {
 }
 
 /** Tells whether `fe_env` and `be_env` refuse a variable, because the compiler or StarRocks sets it. */
-export const isReserved = (name: string): boolean => reasonAgainst(name, 'fe_env') !== undefined;
+export const isReservedEnvName = (name: string): boolean => reasonAgainst(name, 'fe_env') !== undefined;
 
 /** Drops reserved variables: `fe_secrets` refuses them too, so no hint may suggest moving them there. */
-const allowed = (variables: Lines): Lines => variables.filter(({ name }) => !isReserved(name));
+const withoutReserved = (variables: ConfLines): ConfLines => variables.filter(({ name }) => !isReservedEnvName(name));
 
-export const checkEnvironment = (draft: Draft): Finding[] =>
+export const checkEnvironment = (draft: ClusterDraft): SourceFinding[] =>
   checkEachHost(draft, ({ fe_env, be_env, fe_secrets, be_secrets }) => [
     ...checkVariables(fe_env, 'fe_env'),
-    ...checkSecretNames(allowed(fe_env), 'fe_secrets'),
+    ...checkPlaintextEnvSecrets(withoutReserved(fe_env), 'fe_secrets'),
     ...checkVariables(be_env, 'be_env'),
-    ...checkSecretNames(allowed(be_env), 'be_secrets'),
-    ...checkVariables(ofEnvironment(fe_secrets), 'fe_secrets'),
-    ...checkVariables(ofEnvironment(be_secrets), 'be_secrets'),
+    ...checkPlaintextEnvSecrets(withoutReserved(be_env), 'be_secrets'),
+    ...checkVariables(envSecrets(fe_secrets), 'fe_secrets'),
+    ...checkVariables(envSecrets(be_secrets), 'be_secrets'),
   ]);
 
-const checkVariables = (variables: Lines, owner: Owner): Finding[] =>
-  variables.flatMap(({ name, key }): Finding[] => {
+const checkVariables = (variables: ConfLines, owner: Owner): SourceFinding[] =>
+  variables.flatMap(({ name, key }): SourceFinding[] => {
     const reason = reasonAgainst(name, owner);
     return reason === undefined ? [] : [{ code: 'E_ENVIRONMENT', at: key, ...reason }];
   });

@@ -1,18 +1,18 @@
 import { isHostName, isIpv4, shortIpv6 } from '../contract/address.ts';
-import type { Finding } from '../diagnostics/finding.ts';
-import { text } from '../source/node.ts';
-import { meantAddress } from './address-slip.ts';
-import type { Draft } from './draft.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import { textValue } from '../source/node.ts';
+import { correctAddressTypo } from './address-slip.ts';
+import type { ClusterDraft } from './draft.ts';
 import { checkEachHost } from './each-host.ts';
 
 const isIp = (written: string): boolean => isIpv4(written) || shortIpv6(written) !== undefined;
 
 /** Checks the lines that the containers get in /etc/hosts. */
-export const checkExtraHosts = (draft: Draft): Finding[] =>
+export const checkExtraHosts = (draft: ClusterDraft): SourceFinding[] =>
   checkEachHost(draft, ({ extra_hosts }) =>
-    extra_hosts.flatMap(({ name, key, value }): Finding[] => {
-      const address = text(value)?.value ?? '';
-      const refuse = (at: Finding['at'], message: string, hint: string): Finding[] => [
+    extra_hosts.flatMap(({ name, key, value }): SourceFinding[] => {
+      const address = textValue(value)?.value ?? '';
+      const refuse = (at: SourceFinding['at'], message: string, hint: string): SourceFinding[] => [
         { code: 'E_EXTRA_HOSTS', at, message, hint },
       ];
       if (isIp(name) && address !== '')
@@ -22,7 +22,7 @@ export const checkExtraHosts = (draft: Draft): Finding[] =>
       if (name.toLowerCase() === 'localhost')
         return refuse(key, '`localhost` is the container itself, which its health check asks.', 'Delete the line.');
       if (address === '' || isIp(address)) return [];
-      const meant = meantAddress(address)?.address ?? 'the address that the name stands for';
+      const meant = correctAddressTypo(address)?.address ?? 'the address that the name stands for';
       return refuse(value.at, `\`${address}\` is not an IP address.`, `Write ${meant}.`);
     }),
   );

@@ -1,13 +1,13 @@
-import { isName } from '../contract/address.ts';
+import { isNameAddress } from '../contract/address.ts';
 import type { BeIndex } from '../contract/cluster-json.ts';
-import type { Finding } from '../diagnostics/finding.ts';
-import { beFolder, stateBeside } from '../emit/service-folders.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import { beFolderName, stateFolderBeside } from '../emit/service-folders.ts';
 import { beLabel } from '../ports/names.ts';
-import type { Placed, Span } from '../source/span.ts';
+import type { Located, Span } from '../source/span.ts';
 import { isLoopback } from './addresses.ts';
-import { type Draft, type DraftHost, onHost } from './draft.ts';
+import { type ClusterDraft, type DraftHost, hostMessagePrefix } from './draft.ts';
 import { checkEachHost } from './each-host.ts';
-import { sizeOf } from './size.ts';
+import { parseLocatedSize } from './size.ts';
 
 type FolderName = keyof DraftHost['folders'];
 
@@ -39,13 +39,13 @@ const systemInVar = [
 ];
 const emptiedAtBoot = ['/tmp', '/var/tmp'];
 /** Other programs have folders in these too, so StarRocks must not get them as a whole. */
-const shared = ['/', '/home', '/media', '/mnt', '/opt', '/root', '/srv', '/var', '/var/lib'];
+const SHARED_FOLDERS = ['/', '/home', '/media', '/mnt', '/opt', '/root', '/srv', '/var', '/var/lib'];
 
 /** Checks that each data folder is an absolute path, is in the way of nothing else, and belongs to a single BE. */
-export function checkFolders(draft: Draft): Finding[] {
+export function checkFolders(draft: ClusterDraft): SourceFinding[] {
   // A sandbox is in a temporary folder, and all its hosts have loopback addresses.
   const sandbox = draft.hosts.every(({ address, ssh }) =>
-    isLoopback((isName(address?.value ?? '') ? ssh.ssh_host : address)?.value ?? ''),
+    isLoopback((isNameAddress(address?.value ?? '') ? ssh.ssh_host : address)?.value ?? ''),
   );
   return checkEachHost(draft, host => checkHost(host, sandbox));
 }
@@ -56,10 +56,11 @@ export function folderOfInstance(folder: string | undefined, index: BeIndex): st
   return index === 0 ? folder : `${folder}-${index}`;
 }
 
-const ownData = (deployDir: string, index: BeIndex): string => `${deployDir}/data/${beFolder(index)}`;
+const ownData = (deployDir: string, index: BeIndex): string => `${deployDir}/data/${beFolderName(index)}`;
 
 /** Returns the folder in which a BE stores its data if cluster.yaml names none. */
-export const defaultStorage = (deployDir: string, index: BeIndex): string => `${ownData(deployDir, index)}/storage`;
+export const defaultStorageFolder = (deployDir: string, index: BeIndex): string =>
+  `${ownData(deployDir, index)}/storage`;
 
 /**
  * Whether the folder is the BE's default storage folder or next to it. That is allowed inside `deploy_dir`, because a
@@ -70,13 +71,13 @@ function isAmongOwnData(folder: string, deployDir: string, index: BeIndex): bool
   return folder.startsWith(`${own}/`) && !within(folder, `${own}/state`);
 }
 
-function checkHost(host: DraftHost, sandbox: boolean): Finding[] {
+function checkHost(host: DraftHost, sandbox: boolean): SourceFinding[] {
   const deployDir = host.deploy_dir;
   const findings = refuseFolder(deployDir, '`deploy_dir`', sandbox);
-  const taken: Taken[] = [];
+  const taken: ClaimedFolder[] = [];
   for (const { index, storage } of host.be) {
     for (const [position, { path, capacity }] of storage.entries()) {
-      if (capacity !== undefined && sizeOf(capacity) !== undefined) findings.push(withoutEffect(capacity));
+      if (capacity !== undefined && parseLocatedSize(capacity) !== undefined) findings.push(capacityWarning(capacity));
       const bad = refuseFolder(path, 'A data folder', sandbox);
       findings.push(...bad);
       if (bad.length > 0) continue;
@@ -85,13 +86,14 @@ function checkHost(host: DraftHost, sandbox: boolean): Finding[] {
       const owner = beLabel(index);
       findings.push(...claim(taken, { folder: path.value, owner, at: path.at }, host));
       // The BE keeps its state in a folder beside its first data folder, on the same disk.
-      if (position === 0) taken.push({ folder: stateBeside(path.value), owner: `the state of ${owner}`, at: path.at });
+      if (position === 0)
+        taken.push({ folder: stateFolderBeside(path.value), owner: `the state of ${owner}`, at: path.at });
     }
   }
   return [...findings, ...ownFolders(host).flatMap(folder => checkOwn(folder, { host, taken, sandbox }))];
 }
 
-interface OwnFolder extends Taken {
+interface OwnFolder extends ClaimedFolder {
   readonly name: FolderName;
 }
 
@@ -107,7 +109,7 @@ function ownFolders({ folders, fe, be }: DraftHost): OwnFolder[] {
   };
   const ofFe = [
     ...one('fe_meta', 'the FE'),
-    ...one('fe_meta', 'the state of the FE', stateBeside),
+    ...one('fe_meta', 'the state of the FE', stateFolderBeside),
     ...one('fe_log', 'the FE'),
   ];
   const ofBes = (['be_log', 'be_spill'] as const).flatMap(name =>
@@ -116,7 +118,7 @@ function ownFolders({ folders, fe, be }: DraftHost): OwnFolder[] {
   return fe === null ? ofBes : [...ofFe, ...ofBes];
 }
 
-function checkOwn(own: OwnFolder, of: { host: DraftHost; taken: Taken[]; sandbox: boolean }): Finding[] {
+function checkOwn(own: OwnFolder, of: { host: DraftHost; taken: ClaimedFolder[]; sandbox: boolean }): SourceFinding[] {
   const { name, folder, at } = own;
   const path = { value: folder, at };
   const bad = refuseFolder(path, `\`folders.${name}\``, of.sandbox, name.endsWith('_log') ? ['/var/log'] : []);
@@ -130,12 +132,12 @@ function checkOwn(own: OwnFolder, of: { host: DraftHost; taken: Taken[]; sandbox
 
 /** @param allowed system folders in which this one may be */
 function refuseFolder(
-  { value, at }: Placed<string>,
+  { value, at }: Located<string>,
   what: string,
   sandbox: boolean,
   allowed: readonly string[] = [],
-): Finding[] {
-  const refuse = (message: string, hint: string): Finding[] => [{ code: 'E_STORAGE_FOLDER', at, message, hint }];
+): SourceFinding[] {
+  const refuse = (message: string, hint: string): SourceFinding[] => [{ code: 'E_STORAGE_FOLDER', at, message, hint }];
   if (!value.startsWith('/'))
     return refuse(
       `${what} must be an absolute path, but \`${value}\` is not.`,
@@ -143,7 +145,7 @@ function refuseFolder(
     );
   if (/\/\.{1,2}(\/|$)/.test(value))
     return refuse(`\`${value}\` is not the plain form of a path.`, 'Write it without `.` and `..`.');
-  if ([...shared, ...allowed].includes(value))
+  if ([...SHARED_FOLDERS, ...allowed].includes(value))
     return refuse(
       `\`${value}\` is shared with other programs.`,
       `Write a folder in it, for example \`${value === '/' ? '' : value}/starrocks\`.`,
@@ -159,41 +161,41 @@ function refuseFolder(
 }
 
 /** StarRocks' storage/options.cpp says about the capacity: "deprecated, do nothing". */
-const withoutEffect = ({ at }: Placed<string>): Finding => ({
+const capacityWarning = ({ at }: Located<string>): SourceFinding => ({
   code: 'W_STORAGE_CAPACITY',
   at,
   message: 'StarRocks ignores `capacity`: the BE uses the whole disk.',
   hint: 'To limit it, use a partition of that size, or set `storage_flood_stage_left_capacity_bytes` in `be_conf`.',
 });
 
-interface Taken {
+interface ClaimedFolder {
   readonly name?: FolderName;
   readonly folder: string;
   readonly owner: string;
   readonly at: Span;
 }
 
-function claim(taken: Taken[], next: Taken, host: DraftHost): Finding[] {
+function claim(taken: ClaimedFolder[], next: ClaimedFolder, host: DraftHost): SourceFinding[] {
   const other = taken.find(({ folder }) => overlaps(folder, next.folder));
   taken.push(next);
   if (other === undefined) return [];
 
   const same = other.folder === next.folder;
   const message = same
-    ? `${onHost(host)}\`${next.folder}\` of ${next.owner} is also a folder of ${other.owner}.`
-    : `${onHost(host)}\`${next.folder}\` (${next.owner}) and \`${other.folder}\` (${other.owner}) overlap.`;
+    ? `${hostMessagePrefix(host)}\`${next.folder}\` of ${next.owner} is also a folder of ${other.owner}.`
+    : `${hostMessagePrefix(host)}\`${next.folder}\` (${next.owner}) and \`${other.folder}\` (${other.owner}) overlap.`;
   return [
     {
       code: 'E_STORAGE_SHARED',
       at: next.at,
       message,
-      hint: apart(next, other),
+      hint: overlapHint(next, other),
       related: [{ at: other.at, message: 'the other folder' }],
     },
   ];
 }
 
-function apart(next: Taken, other: Taken): string {
+function overlapHint(next: ClaimedFolder, other: ClaimedFolder): string {
   if (next.folder === other.folder && next.at.start === other.at.start)
     return 'Give each instance folders of its own under `be.instances`.';
   return next.name === 'be_spill'
@@ -201,7 +203,7 @@ function apart(next: Taken, other: Taken): string {
     : 'Give each a folder of its own, side by side.';
 }
 
-function inDeployDir(path: Placed<string>, deployDir: Placed<string>, otherwise: string): Finding {
+function inDeployDir(path: Located<string>, deployDir: Located<string>, otherwise: string): SourceFinding {
   return {
     code: 'E_STORAGE_SHARED',
     at: path.at,

@@ -1,15 +1,15 @@
-import type { Finding } from '../diagnostics/finding.ts';
-import { areCounted } from './addresses.ts';
-import type { Draft } from './draft.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import { isHostCountKnown } from './addresses.ts';
+import type { ClusterDraft } from './draft.ts';
 
 /**
  * Warns about an even number of followers, because the cluster survives no more failures than with one less, and about
  * more than seven, because every change of the metadata waits for a majority.
  */
-export function checkFollowers({ hosts, hostsKey }: Draft): Finding[] {
+export function checkFollowers({ hosts, hostsKey }: ClusterDraft): SourceFinding[] {
   const followers = hosts.filter(({ fe }) => fe === 'follower').length;
-  const findings: Finding[] = [];
-  if (!areCounted(hosts)) return findings;
+  const findings: SourceFinding[] = [];
+  if (!isHostCountKnown(hosts)) return findings;
   if (followers > 0 && followers % 2 === 0) {
     findings.push({
       code: 'W_FOLLOWERS_EVEN',

@@ -1,12 +1,12 @@
 import { shortIpv6, splitPort } from '../contract/address.ts';
 import type { RegistryLogin } from '../contract/cluster-json.ts';
-import type { Finding } from '../diagnostics/finding.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
 import { toolKinds } from '../monitoring/tool-kinds.ts';
-import { RECOMMENDED, UNUSABLE } from '../releases/release-table.ts';
-import { type ClusterValues, keys } from '../schema/cluster-yaml.ts';
-import type { Placed } from '../source/span.ts';
-import { isAddress } from './addresses.ts';
-import type { Draft } from './draft.ts';
+import { RECOMMENDED_RELEASE, UNUSABLE_RELEASES } from '../releases/release-table.ts';
+import { type ClusterValues, topLevelSchemas } from '../schema/cluster-yaml.ts';
+import type { Located } from '../source/span.ts';
+import { isMachineAddress } from './addresses.ts';
+import type { ClusterDraft } from './draft.ts';
 
 /**
  * An image reference. Digits after a colon are a registry's port only if a `/` follows: `k:2` has the tag 2. An IPv6
@@ -16,7 +16,7 @@ const reference =
   /^(?<name>(?:[A-Za-z0-9][A-Za-z0-9._-]*|\[[0-9A-Fa-f:]+\](?=(?::\d+)?\/))(?:(?::\d+)?(?:\/[A-Za-z0-9][A-Za-z0-9._-]*)+)?)(?::(?<tag>\w[\w.-]{0,127}))?(?:@(?<digest>sha256:[0-9a-f]{64}))?$/;
 
 /** Returns null for a login without user or password. @param registry null for Docker Hub */
-export function registryLogin(
+export function registryLoginOf(
   registry: string | null,
   { user, password }: ClusterValues['images']['login'],
 ): RegistryLogin | null {
@@ -25,9 +25,12 @@ export function registryLogin(
 }
 
 /** Docker takes the first part of a name for a registry if it is `localhost`, or has a dot, a port or a capital. */
-function checkRegistry(registry: Placed<string> | undefined): Finding[] {
-  if (registry === undefined || !new RegExp(keys.images.properties.registry.pattern).test(registry.value)) return [];
-  const refuse = (message: string, hint: string): Finding[] => [{ code: 'E_IMAGE', at: registry.at, message, hint }];
+function checkRegistry(registry: Located<string> | undefined): SourceFinding[] {
+  if (registry === undefined || !new RegExp(topLevelSchemas.images.properties.registry.pattern).test(registry.value))
+    return [];
+  const refuse = (message: string, hint: string): SourceFinding[] => [
+    { code: 'E_IMAGE', at: registry.at, message, hint },
+  ];
   const [server = ''] = registry.value.split('/');
   if (!/[.:A-Z]|^localhost$/.test(server))
     return refuse(
@@ -36,12 +39,13 @@ function checkRegistry(registry: Placed<string> | undefined): Finding[] {
     );
   const { host, port = '443' } = splitPort(server);
   if (Number(port) < 1 || Number(port) > 65_535) return refuse(`${port} is no port.`, 'Write one from 1 to 65535.');
-  if (isAddress(host) || host === 'localhost' || shortIpv6(/^\[(.*)\]$/.exec(host)?.[1] ?? '') !== undefined) return [];
+  if (isMachineAddress(host) || host === 'localhost' || shortIpv6(/^\[(.*)\]$/.exec(host)?.[1] ?? '') !== undefined)
+    return [];
   return refuse(`\`${host}\` is neither an IP address nor a host name.`, 'For example `mirror.internal:5000`.');
 }
 
 /** Refuses `login` together with `over_ssh`, where only the deploying machine pulls, with its own Docker login. */
-function checkLogin({ login, over_ssh }: Draft['images']): Finding[] {
+function checkLogin({ login, over_ssh }: ClusterDraft['images']): SourceFinding[] {
   const at = login.user?.at;
   if (at === undefined || !over_ssh?.value) return [];
   const message = 'With `over_ssh`, only the machine that runs the deploy pulls images, and `login` is for the others.';
@@ -49,11 +53,11 @@ function checkLogin({ login, over_ssh }: Draft['images']): Finding[] {
 }
 
 /** Refuses an image without a fixed release, because it would upgrade a node at the node's next restart. */
-export function checkImages({ images, starrocks: { version } }: Draft): Finding[] {
+export function checkImages({ images, starrocks: { version } }: ClusterDraft): SourceFinding[] {
   const own = [images.fe, images.be].flatMap(image => image ?? []);
   const tools = toolKinds.flatMap(name => {
     const image = images[name];
-    const [example] = keys.images.properties[name].examples;
+    const [example] = topLevelSchemas.images.properties[name].examples;
     return image === undefined ? [] : [{ image, release: example?.replace(/.*:/, '') ?? '' }];
   });
   const all = [...own, ...tools.map(({ image }) => image)];
@@ -62,14 +66,14 @@ export function checkImages({ images, starrocks: { version } }: Draft): Finding[
     ...checkService(images.fe, 'fe', 'be'),
     ...checkService(images.be, 'be', 'fe'),
     ...tools.flatMap(({ image, release }) => checkReference(image, release)),
-    ...(images.over_ssh?.value ? all.flatMap(checkNameAlone) : []),
+    ...(images.over_ssh?.value ? all.flatMap(refuseDigestOverSsh) : []),
     ...checkLogin(images),
     ...checkRegistry(images.registry),
   ];
 }
 
 /** StarRocks' own images have the name of their service in them: `starrocks/be-ubuntu`. */
-function checkService(image: Placed<string> | undefined, service: string, other: string): Finding[] {
+function checkService(image: Located<string> | undefined, service: string, other: string): SourceFinding[] {
   const path = reference.exec(image?.value ?? '')?.groups?.['name'] ?? '';
   const name = path.slice(path.lastIndexOf('/') + 1);
   const names = (one: string): boolean => new RegExp(`(^|[._-])${one}([._-]|$)`).test(name);
@@ -80,14 +84,14 @@ function checkService(image: Placed<string> | undefined, service: string, other:
 }
 
 /** An image that Docker loads from a file has its tag, and never its digest. */
-function checkNameAlone({ value, at }: Placed<string>): Finding[] {
+function refuseDigestOverSsh({ value, at }: Located<string>): SourceFinding[] {
   if (!value.includes('@')) return [];
   const message = 'An image that travels over SSH loses its digest, and machines would not find it.';
   return [{ code: 'E_IMAGE', at, message, hint: 'Name it by its tag alone: the deploy compares its layers.' }];
 }
 
 /** @param release the tag to propose where there is none */
-function checkReference({ value, at }: Placed<string>, release: string): Finding[] {
+function checkReference({ value, at }: Located<string>, release: string): SourceFinding[] {
   const parts = reference.exec(value)?.groups;
   if (parts === undefined) {
     return [
@@ -132,12 +136,12 @@ function checkReference({ value, at }: Placed<string>, release: string): Finding
   return [];
 }
 
-function checkImage(image: Placed<string>, version: string | undefined): Finding[] {
-  const malformed = checkReference(image, version ?? RECOMMENDED);
+function checkImage(image: Located<string>, version: string | undefined): SourceFinding[] {
+  const malformed = checkReference(image, version ?? RECOMMENDED_RELEASE);
   if (malformed.length > 0) return malformed;
   const { value, at } = image;
   const release = /^\d+\.\d+\.\d+(-rc\d+)?/.exec(reference.exec(value)?.groups?.['tag'] ?? '')?.[0];
-  const unusable = UNUSABLE.get(release ?? '');
+  const unusable = UNUSABLE_RELEASES.get(release ?? '');
   if (unusable !== undefined && release !== version) {
     return [
       {

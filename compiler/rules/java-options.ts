@@ -1,15 +1,15 @@
-import { enumerated } from '../diagnostics/counted.ts';
-import type { Finding } from '../diagnostics/finding.ts';
+import { joinWithAnd } from '../diagnostics/counted.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
 import { uniqueBy } from '../diagnostics/unique.ts';
-import { beConf, feConf, optionsIn } from '../emit/conf.ts';
-import { homeOf } from '../emit/service-folders.ts';
-import { textAs } from '../forms/clean-value.ts';
-import { javaOf, type Objection, objections } from '../releases/java.ts';
+import { renderBeConf, renderFeConf, splitJavaOptions } from '../emit/conf.ts';
+import { starRocksHome } from '../emit/service-folders.ts';
+import { parseAsSchemaValue } from '../forms/clean-value.ts';
+import { type JvmOptionProblem, javaVersionOf, jvmOptionProblems } from '../releases/java.ts';
 import { isRelease, seriesOf } from '../releases/order.ts';
-import { definitions } from '../schema/cluster-yaml.ts';
-import { text } from '../source/node.ts';
-import type { Placed } from '../source/span.ts';
-import type { Draft, DraftHost } from './draft.ts';
+import { schemaDefinitions } from '../schema/cluster-yaml.ts';
+import { textValue } from '../source/node.ts';
+import type { Located } from '../source/span.ts';
+import type { ClusterDraft, DraftHost } from './draft.ts';
 import { isReadByJvm } from './environment.ts';
 import { secretProperties } from './secret-conf.ts';
 
@@ -24,15 +24,15 @@ interface Key {
 }
 
 interface Line extends Key {
-  readonly written: Placed<string>;
+  readonly written: Located<string>;
 }
 
 /** Refuses JVM options with which a node of the cluster's release does not start. */
-export function checkJavaOptions({ hosts, starrocks: { version } }: Draft): Finding[] {
+export function checkJavaOptions({ hosts, starrocks: { version } }: ClusterDraft): SourceFinding[] {
   // Check the line of `defaults` only once. The name is part of the key, because two keys may share a line by an alias.
   const lines = uniqueBy(hosts.flatMap(linesOf), line => `${line.name} ${line.written.at.start}`);
   return lines.flatMap(line => {
-    const options = optionsIn(line.written.value);
+    const options = splitJavaOptions(line.written.value);
     const unread = isReadByJvm(line.name) ? [] : options.filter(option => isMisread(option, line.kind));
     return unread.length > 0 ? [misread(unread, line, version?.value)] : checkLine(line, options, version?.value);
   });
@@ -45,7 +45,7 @@ const linesOf = (host: DraftHost): Line[] => [
     return written === undefined ? [] : [{ name, kind, written }];
   }),
   ...host.fe_env.flatMap(({ name, value }) => {
-    const written = isReadByJvm(name) ? text(value) : undefined;
+    const written = isReadByJvm(name) ? textValue(value) : undefined;
     return written === undefined ? [] : [{ name, kind: 'fe' as const, written }];
   }),
 ];
@@ -60,26 +60,26 @@ const javaOption = /^-[A-Za-z0-9_.:=/,@%+-]+$/;
 const isMisread = (option: string, kind: Kind): boolean =>
   !javaOption.test(option) || /^-X(m[sxn]|ss).*,/.test(option) || (kind === 'fe' && /^-x(m[sxn]|ss)\d/.test(option));
 
-function misread(unread: readonly string[], { name, kind, written }: Line, release = ''): Finding {
-  const [one, ...more] = unread.map(option => `\`${masked(option)}\``);
+function misread(unread: readonly string[], { name, kind, written }: Line, release = ''): SourceFinding {
+  const [one, ...more] = unread.map(option => `\`${maskSecretOptions(option)}\``);
   const are = more.length === 0 ? 'is not a JVM option' : `and ${more.length} more are not JVM options`;
   return {
     code: 'E_CHARACTER',
     at: written.at,
     message: `${one} ${are} that StarRocks' start scripts pass on unchanged.`,
-    hint: rewritten(written.value, { name, kind }, release),
+    hint: rewriteHint(written.value, { name, kind }, release),
   };
 }
 
 /** Says what to write in place of `JAVA_OPTS` of a conf file. */
-export function insteadOfJavaLine(written: string, kind: Kind, release: string): string {
+export function hintForJavaOptsLine(written: string, kind: Kind, release: string): string {
   const where = ` beside \`${kind}_conf\`, in place of this line`;
-  return rewritten(written, { name: `${kind}_java_options`, kind, where }, release);
+  return rewriteHint(written, { name: `${kind}_java_options`, kind, where }, release);
 }
 
-function aboutLost(lost: readonly string[], kind: Kind): string {
+function describeDroppedOptions(lost: readonly string[], kind: Kind): string {
   if (lost.length === 0) return '';
-  const names = lost.map(option => `\`${masked(option)}\``).join(', ');
+  const names = lost.map(option => `\`${maskSecretOptions(option)}\``).join(', ');
   const way = lost.every(option => /^-D[^$]*$/.test(option))
     ? ` \`JAVA_TOOL_OPTIONS\` in \`${kind}_env\` takes more.`
     : '';
@@ -87,16 +87,18 @@ function aboutLost(lost: readonly string[], kind: Kind): string {
 }
 
 /** Says how to write a line from a conf file of StarRocks, with every fault corrected at once. */
-function rewritten(written: string, key: Key, release: string): string {
+function rewriteHint(written: string, key: Key, release: string): string {
   const all = usable(written, key.kind);
   const options = all.filter(option => javaOption.test(option));
   const lost = all.filter(option => !javaOption.test(option));
-  return corrected(key, options, faultsOf(key, options, release)) + aboutLost(lost, key.kind);
+  return correctionHint(key, options, faultsOf(key, options, release)) + describeDroppedOptions(lost, key.kind);
 }
 
 /** Returns the options without those that the compiler writes itself, and with the folders of the container. */
 function usable(written: string, kind: Kind): string[] {
-  const compiled = (kind === 'fe' ? feConf({}) : beConf({})).split(/[\s"]+/).filter(word => word.startsWith('-'));
+  const compiled = (kind === 'fe' ? renderFeConf({}) : renderBeConf({}))
+    .split(/[\s"]+/)
+    .filter(word => word.startsWith('-'));
   return written
     .replace(/^(?:JAVA_OPTS\w*\s*=\s*)?(["']?)(.*)\1$/, '$2')
     .replaceAll(/(?<!\S)-X(m[sxn]|ss) ?(\d\w*),?/gi, '-X$1$2 ')
@@ -115,15 +117,15 @@ const isStock = (option: string): boolean =>
 
 const withFolders = (option: string, kind: Kind): string =>
   option
-    .replaceAll(/\$(\{LOG_DIR\}|LOG_DIR\b)/g, `${homeOf(kind)}/log`)
-    .replaceAll(/\$(\{STARROCKS_HOME\}|STARROCKS_HOME\b)/g, homeOf(kind));
+    .replaceAll(/\$(\{LOG_DIR\}|LOG_DIR\b)/g, `${starRocksHome(kind)}/log`)
+    .replaceAll(/\$(\{STARROCKS_HOME\}|STARROCKS_HOME\b)/g, starRocksHome(kind));
 
 /** Hides the values of secret properties, because messages end up in logs. */
-const masked = (options: string): string =>
+const maskSecretOptions = (options: string): string =>
   secretProperties(options).reduce((shown, [name, value]) => shown.replace(`${name}=${value}`, `${name}=…`), options);
 
 /** Returns why an FE should not have an option, whatever its release. */
-function refuseForFe(option: string, name: string): Omit<Finding, 'at'> | undefined {
+function refuseForFe(option: string, name: string): Omit<SourceFinding, 'at'> | undefined {
   if (/^-(Xmx|XX:MaxHeapSize=)/.test(option))
     return {
       // In an environment variable it is only a warning: the FE starts, and the option is either ignored or silently
@@ -144,25 +146,25 @@ function refuseForFe(option: string, name: string): Omit<Finding, 'at'> | undefi
 interface Faults {
   /** Options that an FE gets from the compiler. */
   readonly owned: readonly string[];
-  readonly wrong: readonly Objection[];
+  readonly wrong: readonly JvmOptionProblem[];
 }
 
 function faultsOf({ name, kind }: Key, options: readonly string[], release: string): Faults {
   const owned = kind === 'fe' ? options.filter(option => refuseForFe(option, name) !== undefined) : [];
-  const all = isRelease(release) ? objections(options, javaOf(release)) : [];
+  const all = isRelease(release) ? jvmOptionProblems(options, javaVersionOf(release)) : [];
   return { owned, wrong: all.filter(({ option }) => !owned.includes(option)) };
 }
 
-function checkLine(line: Line, options: readonly string[], release = ''): Finding[] {
+function checkLine(line: Line, options: readonly string[], release = ''): SourceFinding[] {
   const { at } = line.written;
   const { owned, wrong: all } = faultsOf(line, options, release);
   const reasons = owned.flatMap(option => refuseForFe(option, line.name) ?? []);
-  const java = javaOf(release);
+  const java = javaVersionOf(release);
   // The JVM in a BE ignores unknown options (jni_helper.c of libhdfs), but any other fault keeps it from starting.
   const fatal = all.filter(({ kind }) => kind === 'refused' || (kind === 'unknown' && line.kind === 'fe'));
   const doubtful = all.filter(objection => !fatal.includes(objection));
   const running = `Java ${java}, which runs StarRocks ${seriesOf(release)}`;
-  const hint = (wrong: readonly Objection[]): string => corrected(line, options, { owned, wrong });
+  const hint = (wrong: readonly JvmOptionProblem[]): string => correctionHint(line, options, { owned, wrong });
   if (fatal.length > 0) {
     const message = `${running}, does not start with ${listed(fatal)}.`;
     return [{ code: 'E_VALUE', at, message: [...reasons.map(one => one.message), message].join(' '), hint: hint(all) }];
@@ -176,15 +178,16 @@ function checkLine(line: Line, options: readonly string[], release = ''): Findin
   return [{ code: 'W_JAVA_OPTION', at, message: `${running}, ${effect} ${listed(doubtful)}.`, hint: hint(doubtful) }];
 }
 
-const listed = (wrong: readonly Objection[]): string => enumerated(wrong.map(({ option }) => `\`${option}\``));
+const listed = (wrong: readonly JvmOptionProblem[]): string => joinWithAnd(wrong.map(({ option }) => `\`${option}\``));
 
 /** Says how to write the whole line, so that nobody has to correct one option after the other. */
-function corrected({ name, kind, where = '' }: Key, options: readonly string[], { owned, wrong }: Faults): string {
+function correctionHint({ name, kind, where = '' }: Key, options: readonly string[], { owned, wrong }: Faults): string {
   const byOption = new Map(wrong.map(objection => [objection.option, objection.instead]));
   const right = options.filter(option => !owned.includes(option)).flatMap(option => byOption.get(option) ?? [option]);
-  const line = masked([...new Set(right)].join(' '));
+  const line = maskSecretOptions([...new Set(right)].join(' '));
   const largest = owned.findLast(option => /^-X(mx|X:Max)/.test(option))?.replace(/^-Xmx|^.*=/, '');
-  const size = largest === undefined ? undefined : textAs(largest, definitions.resources.properties.fe_heap);
+  const size =
+    largest === undefined ? undefined : parseAsSchemaValue(largest, schemaDefinitions.resources.properties.fe_heap);
   const amount = size === undefined ? '' : `, ${size},`;
   const heap = largest === undefined ? '' : ` Write the heap${amount} as \`resources.fe_heap\`.`;
   const value = line.includes(',') ? `"${line}"` : line;

@@ -1,8 +1,8 @@
-import { field } from '../contract/any-json.ts';
-import type { Finding } from '../diagnostics/finding.ts';
+import { jsonField } from '../contract/any-json.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
 
 /** The output of the last compile. */
-export interface Before {
+export interface PreviousOutput {
   /** Parsed JSON of cluster.json, or undefined. */
   readonly json: unknown;
   /** Returns the lines of all conf and Compose files. */
@@ -10,16 +10,20 @@ export interface Before {
 }
 
 /** A line of a conf file that holds its value itself, or a variable in a Compose file. */
-const SETTING = /^(?:([\w.]+) = (?!\$\{SECRET_)| +- ["']?(\w+)=)/gm;
+const LITERAL_SETTING = /^(?:([\w.]+) = (?!\$\{SECRET_)| +- ["']?(\w+)=)/gm;
 
 /**
  * Turns the error about a secret into a warning if generated/ already has that setting, because the cluster runs with
  * it. A new secret stays an error.
  * @param text the file to which the findings refer
  */
-export function withKnownSecrets(findings: readonly Finding[], text: string, before: Before): Finding[] {
+export function downgradeKnownSecrets(
+  findings: readonly SourceFinding[],
+  text: string,
+  before: PreviousOutput,
+): SourceFinding[] {
   if (!findings.some(({ code }) => code === 'E_CONF_SECRET')) return [...findings];
-  const known = new Set([...before.conf().matchAll(SETTING)].map(([, ofConf, variable]) => ofConf ?? variable));
+  const known = new Set([...before.conf().matchAll(LITERAL_SETTING)].map(([, ofConf, variable]) => ofConf ?? variable));
   for (const name of propertiesOf(before.json)) known.add(name);
   return findings.map(one => {
     const name = text.slice(one.at.start, one.at.end).replaceAll(/["']/g, '');
@@ -28,4 +32,4 @@ export function withKnownSecrets(findings: readonly Finding[], text: string, bef
 }
 
 const propertiesOf = (json: unknown): string[] =>
-  ['shared_data', 'backup'].flatMap(bucket => Object.keys(field(field(json, bucket), 'properties') ?? {}));
+  ['shared_data', 'backup'].flatMap(bucket => Object.keys(jsonField(jsonField(json, bucket), 'properties') ?? {}));

@@ -1,6 +1,6 @@
-import type { Finding } from '../diagnostics/finding.ts';
-import { type Line, type Lines, valueText } from '../schema/settings.ts';
-import type { Draft } from './draft.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import { type ConfLine, type ConfLines, confValueText } from '../schema/settings.ts';
+import type { ClusterDraft } from './draft.ts';
 import { checkEachHost } from './each-host.ts';
 
 interface Form {
@@ -11,7 +11,7 @@ interface Form {
 }
 
 /** An FE does not start with another roll interval, and writes no log file with another age (Log4jConfig.java). */
-const ofFe: readonly (readonly [keys: RegExp, form: Form])[] = [
+const FE_RETENTION_FORMS: readonly (readonly [keys: RegExp, form: Form])[] = [
   [
     /_log_delete_age$/,
     {
@@ -32,18 +32,18 @@ const rollMode: Form = {
 };
 
 /** Checks how long the logs stay, and warns where a setting has no effect. */
-export const checkLogRetention = (draft: Draft): Finding[] =>
-  checkEachHost(draft, ({ fe_conf, be_conf }) => [...ofFes(fe_conf), ...ofBes(be_conf)]);
+export const checkLogRetention = (draft: ClusterDraft): SourceFinding[] =>
+  checkEachHost(draft, ({ fe_conf, be_conf }) => [...checkFeRetention(fe_conf), ...checkBeRetention(be_conf)]);
 
-const ofFes = (lines: Lines): Finding[] =>
+const checkFeRetention = (lines: ConfLines): SourceFinding[] =>
   lines.flatMap(line => {
     if (line.name === 'sys_log_roll_mode')
       return [withoutEffect(line, 'an FE does not read it', 'Write `log_roll_size_mb` or `sys_log_roll_interval`.')];
-    const [, form] = ofFe.find(([keys]) => keys.test(line.name)) ?? [];
+    const [, form] = FE_RETENTION_FORMS.find(([keys]) => keys.test(line.name)) ?? [];
     return form === undefined ? [] : misformed(line, form);
   });
 
-const ofBes = (lines: Lines): Finding[] =>
+const checkBeRetention = (lines: ConfLines): SourceFinding[] =>
   lines.flatMap(line => {
     if (line.name === 'sys_log_roll_mode') return misformed(line, rollMode);
     return /^sys_log_(roll_interval|delete_age)$/.test(line.name)
@@ -51,8 +51,8 @@ const ofBes = (lines: Lines): Finding[] =>
       : [];
   });
 
-function misformed(line: Line, { pattern, what, example }: Form): Finding[] {
-  const text = valueText(line.value);
+function misformed(line: ConfLine, { pattern, what, example }: Form): SourceFinding[] {
+  const text = confValueText(line.value);
   if (pattern.test(text)) return [];
   return [
     {
@@ -64,7 +64,7 @@ function misformed(line: Line, { pattern, what, example }: Form): Finding[] {
   ];
 }
 
-const withoutEffect = ({ name, key }: Line, why: string, hint: string): Finding => ({
+const withoutEffect = ({ name, key }: ConfLine, why: string, hint: string): SourceFinding => ({
   code: 'W_CONF_KEY',
   at: key,
   message: `\`${name}\` has no effect: ${why}.`,

@@ -1,18 +1,18 @@
-import type { Finding } from '../diagnostics/finding.ts';
-import { nearest } from '../diagnostics/nearest.ts';
-import { areKnown, isAddress, kindOf } from './addresses.ts';
-import type { Draft } from './draft.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import { nearestMatch } from '../diagnostics/nearest.ts';
+import { addressKind, allAddressesValid, isMachineAddress } from './addresses.ts';
+import type { ClusterDraft } from './draft.ts';
 
 /** Checks that master_host is one of the hosts and has a follower, because an observer cannot found a cluster. */
-export function checkMasterHost({ master_host, hosts }: Draft): Finding[] {
-  if (master_host === undefined || !isAddress(master_host.value) || hosts.length === 0) return [];
+export function checkMasterHost({ master_host, hosts }: ClusterDraft): SourceFinding[] {
+  if (master_host === undefined || !isMachineAddress(master_host.value) || hosts.length === 0) return [];
   const { value, at } = master_host;
   const host = hosts.find(({ address }) => address?.value === value);
   // `checkHostAddresses` already reports a mix of names, IPv4 and IPv6.
-  const isAlike = hosts.some(({ address }) => kindOf(address?.value ?? '') === kindOf(value));
-  if (host === undefined && !(areKnown(hosts) && isAlike)) return [];
+  const isAlike = hosts.some(({ address }) => addressKind(address?.value ?? '') === addressKind(value));
+  if (host === undefined && !(allAddressesValid(hosts) && isAlike)) return [];
   if (host === undefined) {
-    const near = nearest(
+    const near = nearestMatch(
       value,
       hosts.flatMap(({ address }) => address?.value ?? []),
     );

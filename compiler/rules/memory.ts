@@ -1,10 +1,10 @@
-import type { Finding } from '../diagnostics/finding.ts';
-import { optionsIn } from '../emit/conf.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import { splitJavaOptions } from '../emit/conf.ts';
 import { beLabel } from '../ports/names.ts';
-import type { Placed } from '../source/span.ts';
-import { type Draft, type DraftHost, onHost } from './draft.ts';
+import type { Located } from '../source/span.ts';
+import { type ClusterDraft, type DraftHost, hostMessagePrefix } from './draft.ts';
 import { checkEachHost } from './each-host.ts';
-import { gibibyte, mebibyte, parsePercentage, parseSize, renderSize, sizeOf } from './size.ts';
+import { gibibyte, mebibyte, parseLocatedSize, parsePercentage, parseSize, renderSize } from './size.ts';
 
 /** The memory of a machine, divided among its services. */
 export interface MemoryPlan {
@@ -16,40 +16,42 @@ export interface MemoryPlan {
 }
 
 // StarRocks' own defaults, 8 GB of heap and 90 % for the BE, are too much for a machine that has both.
-export const heapAlone = 8 * gibibyte;
-export const heapBesideBe = 4 * gibibyte;
-export const percentAlone = 90;
-export const percentBesideFe = 70;
+export const FE_HEAP_BYTES_ALONE = 8 * gibibyte;
+export const FE_HEAP_BYTES_BESIDE_BE = 4 * gibibyte;
+export const BE_MEMORY_PERCENT_ALONE = 90;
+export const BE_MEMORY_PERCENT_BESIDE_FE = 70;
 /**
  * If the BEs beside an FE may use more than this, the machine can run out of memory, and the kernel kills one of them.
  */
 const mostPercentBesideFe = 80;
 /** The share of `resources.memory` for heap and BE limits; the rest is for memory that neither of them counts. */
-const usable = 0.9;
+const USABLE_SHARE = 0.9;
 
 export function planMemory(host: DraftHost): MemoryPlan {
-  const total = sizeOf(host.resources.memory)?.value;
+  const total = parseLocatedSize(host.resources.memory)?.value;
   return total === undefined ? planWithoutTotal(host) : planWithTotal(host, total);
 }
 
-export function checkMemory(draft: Draft): Finding[] {
+export function checkMemory(draft: ClusterDraft): SourceFinding[] {
   return checkEachHost(draft, host => {
-    const total = sizeOf(host.resources.memory);
-    const tiny = checkLeast(host);
+    const total = parseLocatedSize(host.resources.memory);
+    const tiny = checkMinimums(host);
     if (tiny.length > 0) return tiny;
     return [
-      ...(total === undefined ? [...checkWithoutTotal(host), ...checkShares(host)] : checkWithTotal(host, total)),
-      ...checkFirstHeap(host),
+      ...(total === undefined
+        ? [...checkWithoutTotal(host), ...checkNumaPercentage(host)]
+        : checkWithTotal(host, total)),
+      ...checkInitialHeap(host),
     ];
   });
 }
 
 /** No node works with less, so such an amount has the wrong unit. */
-const LEAST = { machine: gibibyte, node: 128 * mebibyte };
+const MIN_BYTES = { machine: gibibyte, node: 128 * mebibyte };
 
-function checkLeast({ fe, be, resources }: DraftHost): Finding[] {
-  const check = (key: string, written: Placed<string> | undefined, least: number): Finding[] => {
-    const size = sizeOf(written);
+function checkMinimums({ fe, be, resources }: DraftHost): SourceFinding[] {
+  const check = (key: string, written: Located<string> | undefined, least: number): SourceFinding[] => {
+    const size = parseLocatedSize(written);
     if (size === undefined || size.value >= least) return [];
     const message = `\`${key}\` is ${amount(size.value)}, and no node works with less than ${amount(least)}.`;
     return [
@@ -62,9 +64,9 @@ function checkLeast({ fe, be, resources }: DraftHost): Finding[] {
     ];
   };
   return [
-    ...(fe === null && be.length === 0 ? [] : check('resources.memory', resources.memory, LEAST.machine)),
-    ...(fe === null ? [] : check('resources.fe_heap', resources.fe_heap, LEAST.node)),
-    ...be.flatMap(({ mem_limit }) => check('mem_limit', mem_limit, LEAST.node)),
+    ...(fe === null && be.length === 0 ? [] : check('resources.memory', resources.memory, MIN_BYTES.machine)),
+    ...(fe === null ? [] : check('resources.fe_heap', resources.fe_heap, MIN_BYTES.node)),
+    ...be.flatMap(({ mem_limit }) => check('mem_limit', mem_limit, MIN_BYTES.node)),
   ];
 }
 
@@ -72,37 +74,38 @@ function checkLeast({ fe, be, resources }: DraftHost): Finding[] {
  * Refuses a percentage as `mem_limit` for a BE that is bound to NUMA nodes. The percentage is of the whole machine, so
  * Linux would kill the BE.
  */
-const checkShares = (host: DraftHost): Finding[] =>
+const checkNumaPercentage = (host: DraftHost): SourceFinding[] =>
   host.be.flatMap(({ mem_limit, memory_nodes }) => {
     const nodes = memory_nodes ?? host.resources.memory_nodes;
     if (nodes === undefined || (mem_limit !== undefined && parsePercentage(mem_limit.value) === undefined)) return [];
-    const message = `${onHost(host)}\`mem_limit\` is a share of all memory, and the BE may use only that of NUMA node ${nodes.value}.`;
+    const message = `${hostMessagePrefix(host)}\`mem_limit\` is a share of all memory, and the BE may use only that of NUMA node ${nodes.value}.`;
     const hint = 'Write it as an amount that fits there, for example `mem_limit: 200G`.';
     return [{ code: 'E_MEMORY', at: (mem_limit ?? nodes).at, message, hint }];
   });
 
 /** Refuses `-Xms16g` with a heap of 8 GiB: the JVM does not start with it. */
-function checkFirstHeap(host: DraftHost): Finding[] {
+function checkInitialHeap(host: DraftHost): SourceFinding[] {
   const written = host.fe_java_options;
   const [, number, unit = ''] =
-    /^-Xms(\d+)([KMGT]?)$/i.exec(optionsIn(written?.value).findLast(isFirstHeap) ?? '') ?? [];
+    /^-Xms(\d+)([KMGT]?)$/i.exec(splitJavaOptions(written?.value).findLast(isInitialHeapOption) ?? '') ?? [];
   const first = Number(number) * 1024 ** ['', 'K', 'M', 'G', 'T'].indexOf(unit.toUpperCase());
   const heap = planMemory(host).heap_mib * mebibyte;
   if (host.fe === null || written === undefined || !(first > heap)) return [];
-  const message = `${onHost(host)}the FE would not start: \`-Xms\` (${amount(first)}) is more than its heap (${amount(heap)}).`;
+  const message = `${hostMessagePrefix(host)}the FE would not start: \`-Xms\` (${amount(first)}) is more than its heap (${amount(heap)}).`;
   const size = first % gibibyte === 0 ? renderSize(first) : `${Math.ceil(first / mebibyte)}M`;
   const hint = `Write \`resources.fe_heap: ${size}\`, or a smaller \`-Xms\`.`;
   return [{ code: 'E_MEMORY', at: written.at, message, hint }];
 }
 
-const isFirstHeap = (option: string): boolean => option.startsWith('-Xms');
+const isInitialHeapOption = (option: string): boolean => option.startsWith('-Xms');
 
 const percentOfEach = ({ fe, be }: DraftHost): number =>
-  Math.floor((fe === null ? percentAlone : percentBesideFe) / Math.max(be.length, 1));
+  Math.floor((fe === null ? BE_MEMORY_PERCENT_ALONE : BE_MEMORY_PERCENT_BESIDE_FE) / Math.max(be.length, 1));
 
 function planWithoutTotal(host: DraftHost): MemoryPlan {
   const { be, resources } = host;
-  const heap = sizeOf(resources.fe_heap)?.value ?? (be.length > 0 ? heapBesideBe : heapAlone);
+  const heap =
+    parseLocatedSize(resources.fe_heap)?.value ?? (be.length > 0 ? FE_HEAP_BYTES_BESIDE_BE : FE_HEAP_BYTES_ALONE);
   const percent = Math.max(percentOfEach(host), 1);
   return {
     heap_mib: Math.floor(heap / mebibyte),
@@ -127,12 +130,12 @@ function planWithTotal(host: DraftHost, total: number): MemoryPlan {
  * Returns heap and BE limits in bytes. A percentage is of `total`, but StarRocks would take it of the whole machine.
  */
 function amounts({ fe, be, resources }: DraftHost, total: number): { heap: number; limits: number[] } {
-  const usual = Math.floor(Math.min(heapAlone, total / 4) / mebibyte) * mebibyte;
-  const heap = fe === null ? 0 : (sizeOf(resources.fe_heap)?.value ?? usual);
+  const usual = Math.floor(Math.min(FE_HEAP_BYTES_ALONE, total / 4) / mebibyte) * mebibyte;
+  const heap = fe === null ? 0 : (parseLocatedSize(resources.fe_heap)?.value ?? usual);
   const written = be.map(({ mem_limit }) => (mem_limit === undefined ? undefined : bytesOf(mem_limit.value, total)));
   const promised = written.reduce<number>((sum, limit) => sum + (limit ?? 0), 0);
   const open = written.filter(limit => limit === undefined).length;
-  const share = (total * usable - heap - promised) / Math.max(open, 1);
+  const share = (total * USABLE_SHARE - heap - promised) / Math.max(open, 1);
   return { heap, limits: written.map(limit => wholeUnits(limit ?? Math.max(share, 0))) };
 }
 
@@ -146,14 +149,14 @@ const wholeUnits = (bytes: number): number => {
   return Math.floor(bytes / unit) * unit;
 };
 
-function checkWithTotal(host: DraftHost, { value: total, at: placeOfTotal }: Placed<number>): Finding[] {
+function checkWithTotal(host: DraftHost, { value: total, at: placeOfTotal }: Located<number>): SourceFinding[] {
   const { heap, limits } = amounts(host, total);
   const sum = heap + limits.reduce((all, limit) => all + limit, 0);
   const starved = limits.some(limit => limit === 0);
   if (sum <= total && !starved) return [];
   const at =
     host.be.find(({ mem_limit }) => mem_limit !== undefined)?.mem_limit?.at ??
-    sizeOf(host.resources.fe_heap)?.at ??
+    parseLocatedSize(host.resources.fe_heap)?.at ??
     placeOfTotal;
   const parts = [
     ...(heap > 0 ? [`${amount(heap)} of FE heap`] : []),
@@ -161,8 +164,8 @@ function checkWithTotal(host: DraftHost, { value: total, at: placeOfTotal }: Pla
   ];
   const message =
     starved && sum <= total
-      ? `${onHost(host)}\`resources.memory\` (${amount(total)}) leaves nothing for a BE: ${parts.join(', ')}.`
-      : `${onHost(host)}${parts.join(' and ')} are more than \`resources.memory\` (${amount(total)}).`;
+      ? `${hostMessagePrefix(host)}\`resources.memory\` (${amount(total)}) leaves nothing for a BE: ${parts.join(', ')}.`
+      : `${hostMessagePrefix(host)}${parts.join(' and ')} are more than \`resources.memory\` (${amount(total)}).`;
   return [
     {
       code: 'E_MEMORY',
@@ -174,7 +177,7 @@ function checkWithTotal(host: DraftHost, { value: total, at: placeOfTotal }: Pla
   ];
 }
 
-function checkWithoutTotal(host: DraftHost): Finding[] {
+function checkWithoutTotal(host: DraftHost): SourceFinding[] {
   const at = host.be.find(({ mem_limit }) => mem_limit !== undefined)?.mem_limit?.at;
   if (at === undefined) return [];
   const percents = planMemory(host).be.map(({ mem_limit }) => parsePercentage(mem_limit) ?? 0);
@@ -184,7 +187,7 @@ function checkWithoutTotal(host: DraftHost): Finding[] {
       {
         code: 'E_MEMORY',
         at,
-        message: `${onHost(host)}the BEs together may use ${sum} % of the machine's memory.`,
+        message: `${hostMessagePrefix(host)}the BEs together may use ${sum} % of the machine's memory.`,
         hint: `Write at most ${percentOfEach(host)}% for each${host.fe === null ? '' : ', beside the FE'}.`,
       },
     ];
@@ -194,8 +197,8 @@ function checkWithoutTotal(host: DraftHost): Finding[] {
     {
       code: 'W_MEMORY_SHARED',
       at,
-      message: `${onHost(host)}${sum} % of the memory for BEs leaves too little for the FE on the same machine.`,
-      hint: `Leave \`mem_limit\` out (${percentBesideFe}% beside an FE), or set \`resources.memory\`.`,
+      message: `${hostMessagePrefix(host)}${sum} % of the memory for BEs leaves too little for the FE on the same machine.`,
+      hint: `Leave \`mem_limit\` out (${BE_MEMORY_PERCENT_BESIDE_FE}% beside an FE), or set \`resources.memory\`.`,
     },
   ];
 }

@@ -1,4 +1,4 @@
-import type { Finding } from '../diagnostics/finding.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
 import { FILE_START, type Span } from '../source/span.ts';
 
@@ -19,10 +19,10 @@ export function checkOtherClusters(
   own: OtherCluster,
   places: readonly Span[],
   others: readonly OtherCluster[],
-): Finding[] {
+): SourceFinding[] {
   return others.flatMap(other => {
     const theirs = new Set(other.cluster.hosts.map(machineOf));
-    return own.cluster.hosts.flatMap((host, index): Finding[] =>
+    return own.cluster.hosts.flatMap((host, index): SourceFinding[] =>
       theirs.has(machineOf(host))
         ? [
             {

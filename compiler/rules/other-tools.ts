@@ -1,8 +1,8 @@
-import type { Finding } from '../diagnostics/finding.ts';
-import { child, type Node } from '../source/node.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import { childNode, type YamlNode } from '../source/node.ts';
 
 interface Tool {
-  readonly isFile: (root: Node) => boolean;
+  readonly isFile: (root: YamlNode) => boolean;
   /** The words for a sentence: `a topology of StarGo`. */
   readonly name: string;
   /** Names the command to run instead. */
@@ -10,21 +10,21 @@ interface Tool {
 }
 
 /** The suggested command overwrites the file. That is safe, because git or the other tool still has it. */
-const fromCluster = (file: string): string =>
+const importFromClusterHint = (file: string): string =>
   `If that cluster runs, \`npm run import -- --from ADDRESS --out ${file} --force\` with the address of an FE describes it.`;
 
-const fromFile = (file: string): string =>
+const importFromFileHint = (file: string): string =>
   `Run \`mv ${file} old.yaml\`, then \`npm run import -- old.yaml --out ${file}\`. If that cluster runs, \`--from ADDRESS\` of an FE in place of old.yaml finds more.`;
 
-const has = (node: Node | undefined, ...keys: readonly string[]): boolean =>
-  keys.some(key => child(node, key) !== undefined);
+const has = (node: YamlNode | undefined, ...keys: readonly string[]): boolean =>
+  keys.some(key => childNode(node, key) !== undefined);
 
 /** Files that describe a cluster for another program, by their keys. */
 const tools: readonly Tool[] = [
   {
     isFile: root => has(root, 'fe_servers', 'be_servers', 'cn_servers'),
     name: 'a topology of StarGo',
-    hint: fromFile,
+    hint: importFromFileHint,
   },
   {
     isFile: root => has(root, 'apiVersion') || has(root, 'starRocksFeSpec', 'starRocksBeSpec', 'starrocksFESpec'),
@@ -35,15 +35,17 @@ const tools: readonly Tool[] = [
   {
     isFile: root => has(root, 'services') && !has(root, 'cluster', 'hosts'),
     name: 'a file of Docker Compose',
-    hint: fromCluster,
+    hint: importFromClusterHint,
   },
   {
     isFile: root =>
       !has(root, 'cluster', 'master_host') &&
       root.kind === 'map' &&
-      [...root.entries.values()].some(({ value }) => child(value, 'hosts')?.kind === 'map' || has(value, 'children')),
+      [...root.entries.values()].some(
+        ({ value }) => childNode(value, 'hosts')?.kind === 'map' || has(value, 'children'),
+      ),
     name: 'an inventory of Ansible',
-    hint: fromFile,
+    hint: importFromFileHint,
   },
 ];
 
@@ -51,13 +53,13 @@ const tools: readonly Tool[] = [
  * Recognises a file of another program that `import` does not read.
  * @param out the cluster file to write
  */
-export function toolWithoutImport(root: Node, out: string): { name: string; hint: string } | undefined {
+export function detectUnimportableFile(root: YamlNode, out: string): { name: string; hint: string } | undefined {
   const tool = tools.find(({ isFile }) => isFile(root));
-  return tool === undefined || tool.hint === fromFile ? undefined : { name: tool.name, hint: tool.hint(out) };
+  return tool === undefined || tool.hint === importFromFileHint ? undefined : { name: tool.name, hint: tool.hint(out) };
 }
 
 /** Recognises a file of another program, which would only give an error for each of its keys. */
-export function fileOfOtherTool(root: Node, file: string): Finding | undefined {
+export function checkFileOfOtherTool(root: YamlNode, file: string): SourceFinding | undefined {
   const tool = tools.find(({ isFile }) => isFile(root));
   if (tool === undefined) return undefined;
   return {

@@ -1,10 +1,10 @@
-import type { Finding } from '../diagnostics/finding.ts';
-import type { Draft } from './draft.ts';
-import { isVariable } from './secret-conf.ts';
-import { truthWord } from './truth-word.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import type { ClusterDraft } from './draft.ts';
+import { isEnvVariableName } from './secret-conf.ts';
+import { parseBooleanWord } from './truth-word.ts';
 
 /** Ends the hint about a secret in cluster.yaml. */
-export const CHANGE_IT = 'if this is a real one and was committed, change it.';
+export const CHANGE_SECRET_HINT = 'if this is a real one and was committed, change it.';
 
 const namesPassword = /(PASSWORD|PASSWD|PASSPHRASE|PWD|SECRET|(^|_)(PASS|PW))\d?(_|$)/;
 
@@ -12,10 +12,10 @@ const namesPassword = /(PASSWORD|PASSWD|PASSPHRASE|PWD|SECRET|(^|_)(PASS|PW))\d?
  * True if the text is surely the name of a variable, not a password in capital letters: only a name may appear in a
  * log.
  */
-export const isPasswordVariable = (text: string): boolean => isVariable(text) && namesPassword.test(text);
+export const isPasswordVariable = (text: string): boolean => isEnvVariableName(text) && namesPassword.test(text);
 
 /** Refuses a password in the file, because git keeps it for ever. The file may only name the variable that holds it. */
-export function checkPassword(draft: Draft): Finding[] {
+export function checkPassword(draft: ClusterDraft): SourceFinding[] {
   const { password } = draft;
   const { user } = draft.starrocks;
   if (user !== undefined && user.value !== ROOT && user.value.toLowerCase() === ROOT) {
@@ -25,19 +25,19 @@ export function checkPassword(draft: Draft): Finding[] {
   if (password === undefined) return [];
   const { kind, at } = password;
   const value = kind === 'scalar' ? password.value : '';
-  if (value === false && userOf(draft) !== ROOT) {
+  if (value === false && deployUserOf(draft) !== ROOT) {
     return [
       {
         code: 'E_VALUE',
         at,
-        message: `Only root can be without a password, and deploys log in as ${userOf(draft)}.`,
+        message: `Only root can be without a password, and deploys log in as ${deployUserOf(draft)}.`,
         hint: 'Delete `password: false`. The password is then in the environment variable STARROCKS_PASSWORD.',
       },
     ];
   }
   if (typeof value === 'boolean' || value === null) return [];
   const written = String(value);
-  const meant = /^(none|null|nil)$/i.test(written) ? false : truthWord(written);
+  const meant = /^(none|null|nil)$/i.test(written) ? false : parseBooleanWord(written);
   if (meant !== undefined) {
     return [
       {
@@ -50,7 +50,7 @@ export function checkPassword(draft: Draft): Finding[] {
   }
   if (isPasswordVariable(written)) return [];
   // Do not repeat the value: diagnostics end up in logs and comments.
-  if (isVariable(written)) {
+  if (isEnvVariableName(written)) {
     return [
       {
         code: 'W_PASSWORD_NAME',
@@ -65,7 +65,7 @@ export function checkPassword(draft: Draft): Finding[] {
       code: 'E_PASSWORD',
       at,
       message: '`password` says whether root has a password, but this looks like the password itself.',
-      hint: `Write \`true\` and put the password into the secret STARROCKS_PASSWORD; ${CHANGE_IT}`,
+      hint: `Write \`true\` and put the password into the secret STARROCKS_PASSWORD; ${CHANGE_SECRET_HINT}`,
     },
   ];
 }
@@ -73,11 +73,11 @@ export function checkPassword(draft: Draft): Finding[] {
 const ROOT = 'root';
 
 /** Returns the StarRocks user as which deploys log in. */
-export const userOf = ({ starrocks: { user } }: Draft): string => user?.value ?? ROOT;
+export const deployUserOf = ({ starrocks: { user } }: ClusterDraft): string => user?.value ?? ROOT;
 
 /** Returns the name of the environment variable with the user's password, or null if root has none. */
-export function passwordVariable(draft: Draft): string | null {
+export function passwordVariable(draft: ClusterDraft): string | null {
   const written = draft.password?.kind === 'scalar' ? draft.password.value : null;
   if (typeof written === 'string') return written;
-  return written === true || userOf(draft) !== ROOT ? 'STARROCKS_PASSWORD' : null;
+  return written === true || deployUserOf(draft) !== ROOT ? 'STARROCKS_PASSWORD' : null;
 }

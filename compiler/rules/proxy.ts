@@ -1,28 +1,28 @@
-import { isIpv6, isName, splitPort } from '../contract/address.ts';
-import type { Finding } from '../diagnostics/finding.ts';
+import { isIpv6, isNameAddress, splitPort } from '../contract/address.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
 import type { ClientProxy } from '../model/cluster.ts';
-import { keys } from '../schema/cluster-yaml.ts';
-import { settle } from '../schema/settings.ts';
-import type { Placed } from '../source/span.ts';
-import { isAddress, isLoopback, refuseAddress } from './addresses.ts';
-import { checkDeclared } from './declared-host.ts';
-import type { Draft } from './draft.ts';
+import { topLevelSchemas } from '../schema/cluster-yaml.ts';
+import { applyDefaults } from '../schema/settings.ts';
+import type { Located } from '../source/span.ts';
+import { checkMachineAddress, isLoopback, isMachineAddress } from './addresses.ts';
+import { checkIsAmongHosts } from './declared-host.ts';
+import type { ClusterDraft } from './draft.ts';
 
-const namedOn = (address: string, { clients }: Draft): Placed<string> | undefined =>
+const namedOn = (address: string, { clients }: ClusterDraft): Located<string> | undefined =>
   clients?.hosts.find(host => host?.value === address);
 
 /** Returns the proxy that the host with this address runs for clients; null for every other host. */
-export function proxyOn(address: string, draft: Draft): ClientProxy | null {
+export function proxyOnHost(address: string, draft: ClusterDraft): ClientProxy | null {
   const { clients } = draft;
   if (clients === undefined || namedOn(address, draft) === undefined) return null;
-  const { hosts, ...settings } = settle(keys.clients, clients);
+  const { hosts, ...settings } = applyDefaults(topLevelSchemas.clients, clients);
   return { ...settings, hosts: [...new Set(hosts.flatMap(host => host ?? []))] };
 }
 
 /** Ports of the host's proxy by name, for the check against those of its other services. */
-export function proxyPorts(address: string, draft: Draft): Readonly<Record<string, Placed<number>>> {
+export function proxyPorts(address: string, draft: ClusterDraft): Readonly<Record<string, Located<number>>> {
   const at = namedOn(address, draft)?.at;
-  const proxy = proxyOn(address, draft);
+  const proxy = proxyOnHost(address, draft);
   if (at === undefined || proxy === null) return {};
   return {
     port: draft.clients?.port ?? { value: proxy.port, at },
@@ -30,24 +30,24 @@ export function proxyPorts(address: string, draft: Draft): Readonly<Record<strin
   };
 }
 
-export const checkProxy = (draft: Draft): Finding[] => [
+export const checkProxy = (draft: ClusterDraft): SourceFinding[] => [
   ...(draft.clients?.hosts ?? []).flatMap(host =>
-    host === undefined ? [] : checkDeclared(host, draft, { code: 'E_CLIENTS_HOST', key: 'clients.hosts' }),
+    host === undefined ? [] : checkIsAmongHosts(host, draft, { code: 'E_CLIENTS_HOST', key: 'clients.hosts' }),
   ),
   ...checkMovingAddress(draft),
 ];
 
 /** The limit exists because each keepalived lists all others in its settings, and sends each of them heartbeats. */
-const MOST_HOSTS = 100;
+const MAX_KEEPALIVED_HOSTS = 100;
 
-function checkMovingAddress({ clients, hosts }: Draft): Finding[] {
+function checkMovingAddress({ clients, hosts }: ClusterDraft): SourceFinding[] {
   if (clients?.address === undefined) return [];
   const { value, at } = clients.address;
   // keepalived talks to its peers in the IP version of the address that it moves, so both must match.
   const hasIpv6 = hosts.some(({ address }) => isIpv6(address?.value ?? ''));
   const version = hasIpv6 ? 'IPv6' : 'IPv4';
   const free = `Write an ${version} address of the same network that no machine has, and that DHCP gives to none.`;
-  const refuse = (why: string, hint: string): Finding[] => [
+  const refuse = (why: string, hint: string): SourceFinding[] => [
     { code: 'E_CLIENTS_ADDRESS', at, message: `\`clients.address\` is ${value}, ${why}.`, hint },
   ];
   const { host, port } = splitPort(value);
@@ -56,17 +56,17 @@ function checkMovingAddress({ clients, hosts }: Draft): Finding[] {
       'but the port is `clients.port`',
       `Write ${host} here, and \`port: ${port}\` beside it if no node has that port.`,
     );
-  if (isName(value) && isAddress(value)) return refuse('but keepalived moves no names', free);
+  if (isNameAddress(value) && isMachineAddress(value)) return refuse('but keepalived moves no names', free);
   if (/:.*:/.test(value) !== hasIpv6) return refuse(`which is no ${version} address`, free);
-  const malformed = refuseAddress(clients.address);
+  const malformed = checkMachineAddress(clients.address);
   if (malformed.length > 0) return malformed.map(one => (one.code === 'E_ADDRESS' ? one : { ...one, hint: free }));
   if (isLoopback(value)) return refuse('which no other machine can reach', free);
   // keepalived would move the address away from that machine, and cut off its nodes.
   const owned = hosts.flatMap(({ address, ssh }) => [address, ssh.ssh_host, ssh.bastion.host]);
   if (owned.some(one => one?.value === value)) return refuse('which belongs to a machine', free);
-  if (clients.hosts.length > MOST_HOSTS)
+  if (clients.hosts.length > MAX_KEEPALIVED_HOSTS)
     return refuse(
-      `but it can move between at most ${MOST_HOSTS} machines, and \`clients.hosts\` has ${clients.hosts.length}`,
+      `but it can move between at most ${MAX_KEEPALIVED_HOSTS} machines, and \`clients.hosts\` has ${clients.hosts.length}`,
       'Keep two or three there: only the machine with the address serves clients.',
     );
   if (clients.hosts.includes(undefined) || new Set(clients.hosts.map(host => host?.value)).size > 1) return [];

@@ -1,5 +1,5 @@
-import type { Finding } from '../diagnostics/finding.ts';
-import type { Entry, Node } from '../source/node.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import type { MapEntry, YamlNode } from '../source/node.ts';
 import type { Span } from '../source/span.ts';
 
 /** Alertmanager reads no other file. */
@@ -28,15 +28,15 @@ export const renamedKeys: ReadonlyMap<string, string> = new Map([...renamed.valu
  * Gives old keys their present names, so that an old file keeps its meaning.
  * @returns the new file, a warning for each old name, and an error if the file has both names
  */
-export function renameKeys(root: Node): { root: Node; findings: Finding[] } {
-  const findings: Finding[] = [];
+export function renameLegacyKeys(root: YamlNode): { root: YamlNode; findings: SourceFinding[] } {
+  const findings: SourceFinding[] = [];
   return { root: rename(root, '', findings), findings };
 }
 
-function rename(node: Node, owner: string, findings: Finding[]): Node {
+function rename(node: YamlNode, owner: string, findings: SourceFinding[]): YamlNode {
   if (node.kind === 'scalar') return node;
   if (node.kind === 'list') return { ...node, items: node.items.map(item => rename(item, '[]', findings)) };
-  const entries = new Map<string, Entry>();
+  const entries = new Map<string, MapEntry>();
   for (const [name, { key, value }] of node.entries) {
     const today = renamed.get(owner)?.get(name) ?? name;
     const twin = today === name ? undefined : node.entries.get(today);
@@ -47,14 +47,14 @@ function rename(node: Node, owner: string, findings: Finding[]): Node {
   return { ...node, entries };
 }
 
-const oldName = (name: string, today: string, at: Span): Finding => ({
+const oldName = (name: string, today: string, at: Span): SourceFinding => ({
   code: 'W_RENAMED_KEY',
   at,
   message: `\`${name}\` is ${ofAlertmanager.has(name) ? '' : 'now '}called \`${today}\`.`,
   hint: `Write \`${today}\`.`,
 });
 
-const twice = (name: string, today: string, at: Span, other: Span): Finding => ({
+const twice = (name: string, today: string, at: Span, other: Span): SourceFinding => ({
   code: 'E_DUPLICATE_KEY',
   at,
   message: `\`${name}\` is ${ofAlertmanager.has(name) ? 'another' : 'the old'} name of \`${today}\`, which is written too.`,
@@ -63,6 +63,6 @@ const twice = (name: string, today: string, at: Span, other: Span): Finding => (
 });
 
 /** Returns the old name of a port, or undefined. An edit of an old file needs it to find the key. */
-export function oldNameOf(port: string): string | undefined {
+export function legacyPortName(port: string): string | undefined {
   return [...(renamed.get('ports') ?? [])].find(([, today]) => today === port)?.[0];
 }

@@ -1,18 +1,23 @@
 import { plural } from '../diagnostics/counted.ts';
-import type { Finding } from '../diagnostics/finding.ts';
-import { areCounted } from './addresses.ts';
-import { type Draft, storingBes } from './draft.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import { isHostCountKnown } from './addresses.ts';
+import { type ClusterDraft, storageBesOf } from './draft.ts';
 
 /**
  * Refuses fewer BEs than replicas, because every CREATE TABLE would fail. The compiler never derives the number, so the
  * hint names it.
  */
-export function checkReplication({ hosts, hostsKey, default_replication_num, isShared }: Draft): Finding[] {
+export function checkReplication({
+  hosts,
+  hostsKey,
+  default_replication_num,
+  isShared,
+}: ClusterDraft): SourceFinding[] {
   if (isShared) return [];
   const { value, at } = default_replication_num;
-  const backends = hosts.reduce((sum, host) => sum + storingBes(host).length, 0);
-  const machines = hosts.filter(host => storingBes(host).length > 0).length;
-  if (hosts.length === 0 || !areCounted(hosts)) return [];
+  const backends = hosts.reduce((sum, host) => sum + storageBesOf(host).length, 0);
+  const machines = hosts.filter(host => storageBesOf(host).length > 0).length;
+  if (hosts.length === 0 || !isHostCountKnown(hosts)) return [];
   if (backends === 0) {
     return [
       {

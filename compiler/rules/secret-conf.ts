@@ -1,6 +1,6 @@
-import type { Finding } from '../diagnostics/finding.ts';
-import { type Line, type Lines, valueText } from '../schema/settings.ts';
-import type { Placed, Span } from '../source/span.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import { type ConfLine, type ConfLines, confValueText } from '../schema/settings.ts';
+import type { Located, Span } from '../source/span.ts';
 
 const secretName =
   /^(?!enable_).*(passwo?r?d|pwd|secret|(secret|access|shared|private|master)_key|(auth|sas)_token|_sk)$/i;
@@ -9,62 +9,62 @@ const secretName =
 const isSecretKey = (name: string): boolean => secretName.test(name);
 
 /** The name of an environment variable that holds a secret, as a pattern. */
-export const VARIABLE = '[A-Z_][A-Z0-9_]*';
-const variable = new RegExp(`^${VARIABLE}$`);
+export const ENV_NAME_PATTERN = '[A-Z_][A-Z0-9_]*';
+const variable = new RegExp(`^${ENV_NAME_PATTERN}$`);
 
 /** StarRocks' own keys are in lower case, so a secret with a name in capitals is an environment variable of the container. */
-export const isVariable = (name: string): boolean => variable.test(name);
+export const isEnvVariableName = (name: string): boolean => variable.test(name);
 
 /** The lines of `fe_secrets` or `be_secrets` that belong into the conf file. */
-export const ofConf = (secrets: Lines): Lines => secrets.filter(({ name }) => !isVariable(name));
+export const confSecrets = (secrets: ConfLines): ConfLines => secrets.filter(({ name }) => !isEnvVariableName(name));
 
 /** The lines of `fe_secrets` or `be_secrets` that are environment variables. */
-export const ofEnvironment = (secrets: Lines): Lines => secrets.filter(({ name }) => isVariable(name));
+export const envSecrets = (secrets: ConfLines): ConfLines => secrets.filter(({ name }) => isEnvVariableName(name));
 
 /** The environment variable that we propose for a secret: `AWS_S3_SECRET_KEY` for `aws.s3.secret_key`. */
-export const variableFor = (name: string): string => name.toUpperCase().replaceAll(/\W/g, '_');
+export const suggestEnvName = (name: string): string => name.toUpperCase().replaceAll(/\W/g, '_');
 
-export const isKeyOfAws = (text: string): boolean => /^(AKIA|ASIA)[A-Z0-9]{16}$/.test(text);
+export const isAwsAccessKey = (text: string): boolean => /^(AKIA|ASIA)[A-Z0-9]{16}$/.test(text);
 
 /** Further forms that only secrets have: a private key, a token of GitHub, a JSON web token, a login in a URL. */
 const secretForm = /-----BEGIN [A-Z ]*PRIVATE KEY|^gh[a-z]_\w{30,}$|^eyJ[\w-]+\.[\w-]+\.|:\/\/[^\s/:@]+:[^\s/@]+@/;
 
-const isSure = (name: string, value: string): boolean =>
-  isSecretKey(name) || isKeyOfAws(value) || secretForm.test(value);
+const isCertainSecret = (name: string, value: string): boolean =>
+  isSecretKey(name) || isAwsAccessKey(value) || secretForm.test(value);
 
 /** The user of a URL may be a token. Azure's URLs have the name of a container in that place. */
 const urlWithUser = /(?<!(?:abfs|wasb)s?:)\/\/[^\s/]*@/;
 
 /** Also accepts likely secrets, but not a path: a variable such as GOOGLE_APPLICATION_CREDENTIALS only names a file. */
-const isLikely = (name: string, value: string): boolean =>
-  isSure(name, value) || urlWithUser.test(value) || (/TOKEN|CREDENTIAL/.test(name) && !value.startsWith('/'));
+const isLikelySecret = (name: string, value: string): boolean =>
+  isCertainSecret(name, value) || urlWithUser.test(value) || (/TOKEN|CREDENTIAL/.test(name) && !value.startsWith('/'));
 
 /** Finds `name=value` with a secret in JVM options or in a URL, such as `-Djavax.net.ssl.trustStorePassword=…`. */
 export const secretProperties = (text: string): (readonly [name: string, value: string])[] =>
   [...text.matchAll(/(?<![\w.-])([\w.-]+)=(?=([^\s"']+))/g)]
     .map(([, name = '', value = '']) => [name, value] as const)
-    .filter(([name, value]) => isLikely(name.replaceAll('.', '_'), value));
+    .filter(([name, value]) => isLikelySecret(name.replaceAll('.', '_'), value));
 
 /** Returns the secrets in a setting or a variable: those of its properties, or else its whole value, or none. */
 export function secretsIn(name: string, value: string): string[] {
   const parts = isSecretKey(name) ? [] : secretProperties(value).map(([, secret]) => secret);
-  return parts.length === 0 && isLikely(name, value) ? [value] : parts;
+  return parts.length === 0 && isLikelySecret(name, value) ? [value] : parts;
 }
 
 /** Tells whether a setting or a variable may hold a secret. No page shows such a value, and no import writes it. */
 export const holdsSecret = (name: string, value: string): boolean => secretsIn(name, value).length > 0;
 
 /** Returns the value, or `…` if it may be a secret, because hints end up in logs. */
-export const unlessSecret = (name: string, value: string): string => (holdsSecret(name, value) ? '…' : value);
+export const hideIfSecret = (name: string, value: string): string => (holdsSecret(name, value) ? '…' : value);
 
 /** Tells whether a line of cluster.yaml holds a secret beyond doubt. A guess must not keep a file from compiling. */
-export const isSurelySecret = ({ name, value }: Line): boolean => isSure(name, valueText(value));
+export const isSurelySecret = ({ name, value }: ConfLine): boolean => isCertainSecret(name, confValueText(value));
 
 /**
  * Reports a secret without repeating it.
  * @param way the hint for keeping it out of git. With it the finding is an error, without it a warning.
  */
-export const inGit = (name: string, at: Span, way?: string): Finding => ({
+export const secretInGitFinding = (name: string, at: Span, way?: string): SourceFinding => ({
   code: way === undefined ? 'W_CONF_SECRET' : 'E_CONF_SECRET',
   at,
   message: `\`${name}\` holds a secret, and everybody who can read this repository can read it.`,
@@ -79,22 +79,36 @@ const secretText = [
 ];
 
 /** Tells whether the text of a configuration file holds a secret. */
-export const hasSecret = (text: string): boolean => secretText.some(sign => sign.test(text));
+export const fileTextHasSecret = (text: string): boolean => secretText.some(sign => sign.test(text));
 
 /** Reports environment variables with a secret. @param owner the key that keeps them out of git */
-export const checkSecretNames = (variables: Lines, owner: 'fe_secrets' | 'be_secrets'): Finding[] =>
+export const checkPlaintextEnvSecrets = (variables: ConfLines, owner: 'fe_secrets' | 'be_secrets'): SourceFinding[] =>
   variables.flatMap(line => {
     if (!isSurelySecret(line)) return [];
-    const way = isVariable(line.name) ? `Write \`${owner}: { ${line.name}: ${line.name} }\` instead.` : undefined;
-    return [inGit(line.name, line.key, way)];
+    const way = isEnvVariableName(line.name)
+      ? `Write \`${owner}: { ${line.name}: ${line.name} }\` instead.`
+      : undefined;
+    return [secretInGitFinding(line.name, line.key, way)];
   });
 
 /** Reports secrets in `fe_conf`, `be_conf` and the JVM options. */
-export const checkSecrets = (conf: Lines, options: Placed<string> | undefined, kind: 'fe' | 'be'): Finding[] => [
+export const checkPlaintextConfSecrets = (
+  conf: ConfLines,
+  options: Located<string> | undefined,
+  kind: 'fe' | 'be',
+): SourceFinding[] => [
   ...conf.flatMap(line =>
     isSurelySecret(line)
-      ? [inGit(line.name, line.key, `Write \`${kind}_secrets: { ${line.name}: ${variableFor(line.name)} }\` instead.`)]
+      ? [
+          secretInGitFinding(
+            line.name,
+            line.key,
+            `Write \`${kind}_secrets: { ${line.name}: ${suggestEnvName(line.name)} }\` instead.`,
+          ),
+        ]
       : [],
   ),
-  ...(options === undefined ? [] : secretProperties(options.value).map(([name]) => inGit(name, options.at))),
+  ...(options === undefined
+    ? []
+    : secretProperties(options.value).map(([name]) => secretInGitFinding(name, options.at))),
 ];

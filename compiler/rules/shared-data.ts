@@ -1,23 +1,34 @@
-import type { Bucket } from '../contract/cluster-json.ts';
-import type { Finding } from '../diagnostics/finding.ts';
-import { readKind } from '../forms/kinds.ts';
-import { scalarOf, yamlText } from '../forms/yaml-text.ts';
+import type { BucketSettings } from '../contract/cluster-json.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import { normalizeKind } from '../forms/kinds.ts';
+import { parseScalar, toInlineYaml } from '../forms/yaml-text.ts';
 import { bePortNames } from '../ports/names.ts';
 import { isAtLeast } from '../releases/order.ts';
-import { OF_S3_UNTIL, ofS3 } from '../releases/volume-properties.ts';
-import { linesText, valueText } from '../schema/settings.ts';
-import { child, items, type Node, text } from '../source/node.ts';
-import type { Placed } from '../source/span.ts';
-import { areCounted } from './addresses.ts';
-import { checkBucketLines, hasKeys, hasLine, isPlaced, NOWHERE } from './bucket.ts';
-import { hasUnnamedFolder, UNNAMED_FOLDER } from './bucket-address.ts';
+import { S3_PROPERTIES_KNOWN_UNTIL, S3_VOLUME_PROPERTIES } from '../releases/volume-properties.ts';
+import { confLinesAsRecord, confValueText } from '../schema/settings.ts';
+import { childNode, listItems, textValue, type YamlNode } from '../source/node.ts';
+import type { Located } from '../source/span.ts';
+import { isHostCountKnown } from './addresses.ts';
+import {
+  checkBucketSettings,
+  hasBucketProperty,
+  hasRegionOrEndpoint,
+  hasS3Keys,
+  NO_REGION_OR_ENDPOINT,
+} from './bucket.ts';
+import { hasUnnamedFolder, UNNAMED_FOLDER_MESSAGE } from './bucket-address.ts';
 import type { ConfPorts } from './conf-ports.ts';
-import type { Draft } from './draft.ts';
-import { type StorageLine, storageLine, storageLines, withoutSharedData } from './storage-conf.ts';
+import type { ClusterDraft } from './draft.ts';
+import {
+  checkUnusedStorageLines,
+  type SharedDataSetting,
+  storageConfLines,
+  toSharedDataSetting,
+} from './storage-conf.ts';
 
 export { isStorageKey } from './storage-conf.ts';
 
-type Described = NonNullable<Draft['shared_data']>;
+type DraftSharedData = NonNullable<ClusterDraft['shared_data']>;
 
 /** The port at which an FE of a shared-data cluster answers compute nodes, by default. */
 const META_PORT = 6090;
@@ -25,35 +36,39 @@ const META_PORT = 6090;
 /** The first releases that know these kinds of storage (documentation of CREATE STORAGE VOLUME). */
 const SINCE: Readonly<Record<string, string>> = { adls2: '3.4.1', gs: '3.5.1' };
 
-export function sharedData({ shared_data: shared }: Draft): Bucket | null {
+export function sharedDataBucket({ shared_data: shared }: ClusterDraft): BucketSettings | null {
   if (shared === undefined) return null;
   const { location, properties, secrets } = shared;
-  return { location: location?.value ?? '', properties: linesText(properties), secrets: linesText(secrets) };
+  return {
+    location: location?.value ?? '',
+    properties: confLinesAsRecord(properties),
+    secrets: confLinesAsRecord(secrets),
+  };
 }
 
 /**
  * Returns lines for fe.conf. The deploy creates the storage volume by SQL, because a volume in fe.conf would need its
  * credentials there.
  */
-export const sharedDataLines = ({ shared_data }: Draft): Readonly<Record<string, string>> =>
+export const sharedDataConfLines = ({ shared_data }: ClusterDraft): Readonly<Record<string, string>> =>
   shared_data === undefined
     ? {}
     : { run_mode: 'shared_data', cloud_native_meta_port: `${META_PORT}`, enable_load_volume_from_conf: 'false' };
 
-export const sharedDataPorts = ({ shared_data, hostsKey }: Draft): ConfPorts =>
+export const sharedDataPorts = ({ shared_data, hostsKey }: ClusterDraft): ConfPorts =>
   shared_data === undefined ? {} : { cloud_native_meta_port: { value: META_PORT, at: hostsKey } };
 
-export function checkSharedData(draft: Draft): Finding[] {
+export function checkSharedData(draft: ClusterDraft): SourceFinding[] {
   const { shared_data: shared } = draft;
-  if (shared === undefined) return draft.hosts.flatMap(withoutSharedData);
+  if (shared === undefined) return draft.hosts.flatMap(checkUnusedStorageLines);
   return [
     ...checkLocation(shared, draft.starrocks.version),
     ...checkFolders(shared),
     ...checkEnabled(shared),
-    ...checkBucketLines(shared, 'A storage volume'),
+    ...checkBucketSettings(shared, 'A storage volume'),
     ...unknownProperties(shared, draft.starrocks.version),
-    ...inConf(draft, shared),
-    ...backends(draft),
+    ...checkStorageInConf(draft, shared),
+    ...refuseBeSettings(draft),
     ...unwantedComputeNodes(draft),
     ...backendPorts(draft),
     ...replicas(draft),
@@ -61,7 +76,7 @@ export function checkSharedData(draft: Draft): Finding[] {
   ];
 }
 
-function checkLocation(shared: Described, version: Placed<string> | undefined): Finding[] {
+function checkLocation(shared: DraftSharedData, version: Located<string> | undefined): SourceFinding[] {
   const { location } = shared;
   if (location === undefined) return [];
   const scheme = location.value.replace(/:.*/s, '');
@@ -77,23 +92,24 @@ function checkLocation(shared: Described, version: Placed<string> | undefined): 
  * Only warns of an unnamed folder. An FE accepts it, and the location of a running cluster cannot change, so an error
  * would leave that cluster no way out.
  */
-function checkFolders({ location }: Described): Finding[] {
+function checkFolders({ location }: DraftSharedData): SourceFinding[] {
   if (location === undefined || !hasUnnamedFolder(location.value)) return [];
   const hint = 'Write the plain path before the first deploy. A cluster that runs with this location must keep it.';
-  return [{ code: 'W_SHARED_DATA', at: location.at, message: UNNAMED_FOLDER, hint }];
+  return [{ code: 'W_SHARED_DATA', at: location.at, message: UNNAMED_FOLDER_MESSAGE, hint }];
 }
 
 /** StarRocks refuses a bucket without a login, but only when the cluster is founded. */
-function checkBucket(location: Placed<string>, shared: Described): Finding[] {
-  const has = (name: string): boolean => hasLine(shared, `aws.s3.${name}`);
-  const refuse = (message: string, hint: string): Finding[] => [
+function checkBucket(location: Located<string>, shared: DraftSharedData): SourceFinding[] {
+  const has = (name: string): boolean => hasBucketProperty(shared, `aws.s3.${name}`);
+  const refuse = (message: string, hint: string): SourceFinding[] => [
     { code: 'E_SHARED_DATA', at: location.at, message, hint },
   ];
-  if (!isPlaced(shared)) return refuse(...NOWHERE);
-  const values = linesText(shared.properties);
-  const isOn = (name: string): boolean => has(name) && readKind('truth', values[`aws.s3.${name}`] ?? '') !== 'false';
+  if (!hasRegionOrEndpoint(shared)) return refuse(...NO_REGION_OR_ENDPOINT);
+  const values = confLinesAsRecord(shared.properties);
+  const isOn = (name: string): boolean =>
+    has(name) && normalizeKind('truth', values[`aws.s3.${name}`] ?? '') !== 'false';
   if (
-    hasKeys(shared) ||
+    hasS3Keys(shared) ||
     ['use_instance_profile', 'use_aws_sdk_default_behavior', 'use_web_identity_token_file'].some(isOn)
   )
     return [];
@@ -107,10 +123,13 @@ function checkBucket(location: Placed<string>, shared: Described): Finding[] {
  * Refuses unknown S3 properties, but only for releases that the list covers. If `checkBucketSettings` recognises a
  * misspelling, its hint wins.
  */
-function unknownProperties({ properties, secrets }: Described, version: Placed<string> | undefined): Finding[] {
-  if (version === undefined || isAtLeast(version.value, OF_S3_UNTIL)) return [];
+function unknownProperties(
+  { properties, secrets }: DraftSharedData,
+  version: Located<string> | undefined,
+): SourceFinding[] {
+  if (version === undefined || isAtLeast(version.value, S3_PROPERTIES_KNOWN_UNTIL)) return [];
   return [...properties, ...secrets]
-    .filter(({ name }) => name.startsWith('aws.s3.') && !ofS3.includes(name))
+    .filter(({ name }) => name.startsWith('aws.s3.') && !S3_VOLUME_PROPERTIES.includes(name))
     .map(({ name, key }) => ({
       code: 'E_UNKNOWN_KEY',
       at: key,
@@ -120,26 +139,26 @@ function unknownProperties({ properties, secrets }: Described, version: Placed<s
 }
 
 /** A volume that is switched off would leave the cluster without storage. */
-const checkEnabled = ({ properties }: Described): Finding[] =>
-  properties.flatMap(({ name, value }): Finding[] => {
-    if (name !== 'enabled' || valueText(value) === 'true') return [];
+const checkEnabled = ({ properties }: DraftSharedData): SourceFinding[] =>
+  properties.flatMap(({ name, value }): SourceFinding[] => {
+    if (name !== 'enabled' || confValueText(value) === 'true') return [];
     const message = 'A cluster cannot use a storage volume that is not enabled.';
     return [{ code: 'E_SHARED_DATA', at: value.at, message, hint: 'Delete the line.' }];
   });
 
 /** Two descriptions of the storage could contradict each other. */
-const inConf = ({ hosts }: Draft, shared: Described): Finding[] =>
+const checkStorageInConf = ({ hosts }: ClusterDraft, shared: DraftSharedData): SourceFinding[] =>
   hosts.flatMap(host =>
-    storageLines(host).map(line => ({
+    storageConfLines(host).map(line => ({
       code: 'E_SHARED_DATA',
       at: line.key,
       message: `\`${line.name}\` describes the storage a second time.`,
-      hint: moveInto(shared, storageLine(line, host)),
+      hint: moveLineHint(shared, toSharedDataSetting(line, host)),
     })),
   );
 
 /** Returns the hint for a storage line in `fe_conf`. It says "delete" only if `shared_data` has the same value. */
-function moveInto(shared: Described, line: StorageLine | undefined): string {
+function moveLineHint(shared: DraftSharedData, line: SharedDataSetting | undefined): string {
   const said = 'Delete the line: `location`, `properties` and `secrets` of `shared_data` say it.';
   if (line === undefined) return said;
   if (line.under === 'location') {
@@ -149,21 +168,24 @@ function moveInto(shared: Described, line: StorageLine | undefined): string {
       : `\`shared_data.location\` is not ${line.value}. Write the right one there, then delete this line.`;
   }
   const { under, name, value } = line;
-  if (!hasLine(shared, name))
-    return `Write \`${name}: ${yamlText(scalarOf(value))}\` under \`shared_data.${under}\`, in place of this line.`;
-  const there = linesText(shared.properties)[name];
+  if (!hasBucketProperty(shared, name))
+    return `Write \`${name}: ${toInlineYaml(parseScalar(value))}\` under \`shared_data.${under}\`, in place of this line.`;
+  const there = confLinesAsRecord(shared.properties)[name];
   if (under === 'secrets' || there === undefined || there === value) return said;
   return `\`${name}\` of \`shared_data\` has another value. Write the right one there, then delete this line.`;
 }
 
 /** Returns the nodes that can hold settings of hosts: `defaults`, and each entry of `hosts`. */
-const settingsOf = (root: Node): (Node | undefined)[] => [child(root, 'defaults'), ...items(child(root, 'hosts'))];
+const settingsOf = (root: YamlNode): (YamlNode | undefined)[] => [
+  childNode(root, 'defaults'),
+  ...listItems(childNode(root, 'hosts')),
+];
 
 /** Refuses settings under `be`, because a cluster with `shared_data` has only compute nodes. */
-function backends({ root }: Draft): Finding[] {
+function refuseBeSettings({ root }: ClusterDraft): SourceFinding[] {
   return settingsOf(root)
-    .map(node => child(node, 'be'))
-    .filter((node): node is Node => node !== undefined && text(node)?.value !== 'none')
+    .map(node => childNode(node, 'be'))
+    .filter((node): node is YamlNode => node !== undefined && textValue(node)?.value !== 'none')
     .map(node => ({
       code: 'E_SHARED_DATA',
       at: node.at,
@@ -173,11 +195,11 @@ function backends({ root }: Draft): Finding[] {
 }
 
 /** Warns of `be: none` at a host that gets a compute node all the same: its writer may want an FE alone. */
-function unwantedComputeNodes({ root }: Draft): Finding[] {
-  if (child(child(root, 'defaults'), 'cn') !== undefined) return [];
-  return items(child(root, 'hosts')).flatMap((entry): Finding[] => {
-    const be = text(child(entry, 'be'));
-    if (be?.value !== 'none' || child(entry, 'cn') !== undefined) return [];
+function unwantedComputeNodes({ root }: ClusterDraft): SourceFinding[] {
+  if (childNode(childNode(root, 'defaults'), 'cn') !== undefined) return [];
+  return listItems(childNode(root, 'hosts')).flatMap((entry): SourceFinding[] => {
+    const be = textValue(childNode(entry, 'be'));
+    if (be?.value !== 'none' || childNode(entry, 'cn') !== undefined) return [];
     const message = 'With `shared_data`, this host gets a compute node although it has `be: none`.';
     const hint = 'Write `cn: none` in its place for a host without one, or `cn: true` to keep it.';
     return [{ code: 'W_SHARED_DATA', at: be.at, message, hint }];
@@ -185,24 +207,24 @@ function unwantedComputeNodes({ root }: Draft): Finding[] {
 }
 
 /** Refuses ports of BEs, because a compute node would not take them. */
-const backendPorts = ({ root }: Draft): Finding[] =>
+const backendPorts = ({ root }: ClusterDraft): SourceFinding[] =>
   settingsOf(root).flatMap(node =>
-    bePortNames.flatMap((name): Finding[] => {
-      const port = child(child(node, 'ports'), name);
+    bePortNames.flatMap((name): SourceFinding[] => {
+      const port = childNode(childNode(node, 'ports'), name);
       if (port === undefined) return [];
       const message = `\`${name}\` is here a port of BEs, and a cluster with \`shared_data\` has compute nodes.`;
       return [{ code: 'E_SHARED_DATA', at: port.at, message, hint: 'Write it under `cn.ports`.' }];
     }),
   );
 
-function replicas({ default_replication_num: { value, at } }: Draft): Finding[] {
+function replicas({ default_replication_num: { value, at } }: ClusterDraft): SourceFinding[] {
   if (value === 1) return [];
   const message = `\`default_replication_num\` is ${value}, but on object storage StarRocks writes every tablet once.`;
   return [{ code: 'E_SHARED_DATA', at, message, hint: 'Delete the line: the storage keeps its own copies.' }];
 }
 
-function withoutComputeNodes({ hosts, hostsKey }: Draft): Finding[] {
-  if (hosts.length === 0 || !areCounted(hosts) || hosts.some(({ be }) => be.length > 0)) return [];
+function withoutComputeNodes({ hosts, hostsKey }: ClusterDraft): SourceFinding[] {
+  if (hosts.length === 0 || !isHostCountKnown(hosts) || hosts.some(({ be }) => be.length > 0)) return [];
   const message = 'No host has a compute node, so the cluster cannot store data.';
   return [{ code: 'E_NO_BE', at: hostsKey, message, hint: 'Remove `cn: none` from a host or from `defaults`.' }];
 }

@@ -1,4 +1,4 @@
-import type { Placed } from '../source/span.ts';
+import type { Located } from '../source/span.ts';
 
 export const mebibyte = 2 ** 20;
 export const gibibyte = 2 ** 30;
@@ -13,7 +13,7 @@ export function parseSize(text: string): number | undefined {
 }
 
 /** Returns the bytes of a value of cluster.yaml, or undefined if it is not written or has another form. */
-export function sizeOf(written: Placed<string> | undefined): Placed<number> | undefined {
+export function parseLocatedSize(written: Located<string> | undefined): Located<number> | undefined {
   const value = parseSize(written?.value ?? '');
   return written === undefined || value === undefined ? undefined : { value, at: written.at };
 }

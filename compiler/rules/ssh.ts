@@ -1,14 +1,14 @@
-import type { Finding } from '../diagnostics/finding.ts';
-import { HOST } from '../schema/cluster-yaml.ts';
-import { settle } from '../schema/settings.ts';
-import type { Placed, Span } from '../source/span.ts';
-import { checkServer } from './addresses.ts';
-import type { Draft } from './draft.ts';
-import { hostKeyIn } from './host-key.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import { HOST_SCHEMA } from '../schema/cluster-yaml.ts';
+import { applyDefaults } from '../schema/settings.ts';
+import type { Located, Span } from '../source/span.ts';
+import { checkNumericServer } from './addresses.ts';
+import type { ClusterDraft } from './draft.ts';
+import { extractHostKey } from './host-key.ts';
 
 /** Refuses a truncated host key, which would later look as if a different machine answered. */
-const checkHostKey = (key: Placed<string> | undefined): Finding[] =>
-  key === undefined || !/\b(ssh-|ecdsa-)\S+ \S/.test(key.value) || hostKeyIn(key.value) !== undefined
+const checkHostKey = (key: Located<string> | undefined): SourceFinding[] =>
+  key === undefined || !/\b(ssh-|ecdsa-)\S+ \S/.test(key.value) || extractHostKey(key.value) !== undefined
     ? []
     : [
         {
@@ -23,17 +23,17 @@ const checkHostKey = (key: Placed<string> | undefined): Finding[] =>
  * Refuses mistyped SSH addresses and host keys. Also refuses two hosts with the same SSH server, because a deploy would
  * put both nodes on one machine.
  */
-export function checkSsh({ hosts }: Draft): Finding[] {
+export function checkSsh({ hosts }: ClusterDraft): SourceFinding[] {
   const seen = new Map<string, { place: Span; named: boolean }>();
-  return hosts.flatMap(({ address, ssh, at }): Finding[] => {
+  return hosts.flatMap(({ address, ssh, at }): SourceFinding[] => {
     const misread = [
-      ...[ssh.ssh_host, ssh.bastion.host].flatMap(checkServer),
+      ...[ssh.ssh_host, ssh.bastion.host].flatMap(checkNumericServer),
       ...[ssh.host_key, ssh.bastion.host_key].flatMap(checkHostKey),
     ];
     if (misread.length > 0) return misread;
     const server = ssh.ssh_host?.value ?? address?.value;
     if (server === undefined) return [];
-    const { port, bastion } = settle(HOST.properties.ssh, ssh);
+    const { port, bastion } = applyDefaults(HOST_SCHEMA.properties.ssh, ssh);
     const key = JSON.stringify([server.toLowerCase(), port, bastion.host]);
     const place = ssh.ssh_host?.at ?? at;
     const named = ssh.ssh_host !== undefined;

@@ -1,12 +1,12 @@
 /** The lines with which StarRocks' own fe.conf describes object storage, and their places under `shared_data`. */
 
 import { plural } from '../diagnostics/counted.ts';
-import type { Finding } from '../diagnostics/finding.ts';
-import type { Clean } from '../forms/clean-value.ts';
-import { scalarOf, yamlText } from '../forms/yaml-text.ts';
-import { type Line, type Lines, valueText } from '../schema/settings.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import type { CleanValue } from '../forms/clean-value.ts';
+import { parseScalar, toInlineYaml } from '../forms/yaml-text.ts';
+import { type ConfLine, type ConfLines, confValueText } from '../schema/settings.ts';
 import { asksForSharedData } from './run-mode.ts';
-import { holdsSecret, inGit, isSurelySecret, variableFor } from './secret-conf.ts';
+import { holdsSecret, isSurelySecret, secretInGitFinding, suggestEnvName } from './secret-conf.ts';
 
 /** Settings of fe.conf from which StarRocks can make a storage volume itself. */
 export const isStorageKey = (key: string): boolean =>
@@ -15,7 +15,8 @@ export const isStorageKey = (key: string): boolean =>
   );
 
 /** Returns `aws.s3.region` for `aws_s3_region`, and every other name as it is. */
-export const propertyOf = (key: string): string => key.replace(/^(aws|azure|gcp)_(s3|blob|adls2|gcs)_/, '$1.$2.');
+export const volumePropertyName = (key: string): string =>
+  key.replace(/^(aws|azure|gcp)_(s3|blob|adls2|gcs)_/, '$1.$2.');
 
 /** The keys that hold a location, with its scheme. */
 const schemes: ReadonlyMap<string, string> = new Map([
@@ -27,65 +28,65 @@ const schemes: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** A line of fe.conf in the terms of `shared_data`. */
-export type StorageLine =
+export type SharedDataSetting =
   | { readonly under: 'location'; readonly value: string }
   /** The value of a secret is the name of a variable. */
   | { readonly under: 'properties' | 'secrets'; readonly name: string; readonly value: string };
 
 interface FeLines {
-  readonly fe_conf: Lines;
-  readonly fe_secrets: Lines;
+  readonly fe_conf: ConfLines;
+  readonly fe_secrets: ConfLines;
 }
 
 /**
  * Translates a line of fe.conf. Returns undefined if `shared_data` implies the line, as it does the type of storage.
  */
-export function storageLine(line: Line, { fe_conf, fe_secrets }: FeLines): StorageLine | undefined {
+export function toSharedDataSetting(line: ConfLine, { fe_conf, fe_secrets }: FeLines): SharedDataSetting | undefined {
   // StarRocks has no line for the bucket alone, but people write one.
   const [bucket, path] = ['aws_s3_bucket', 'aws_s3_path'].map(key => fe_conf.find(({ name }) => name === key));
   if (bucket !== undefined && (line === bucket || line === path))
     return line === (path ?? bucket) ? { under: 'location', value: inBucket(bucket, path) } : undefined;
-  const value = valueText(line.value);
+  const value = confValueText(line.value);
   const scheme = schemes.get(line.name);
-  const name = propertyOf(line.name);
+  const name = volumePropertyName(line.name);
   if (name === line.name && scheme === undefined) return undefined;
   // Somebody may have written the secret itself in place of a variable, and hints end up in logs.
   if (fe_secrets.includes(line) || holdsSecret(name, value))
-    return scheme === undefined ? { under: 'secrets', name, value: variableFor(name) } : undefined;
+    return scheme === undefined ? { under: 'secrets', name, value: suggestEnvName(name) } : undefined;
   if (scheme === undefined) return { under: 'properties', name, value };
   return { under: 'location', value: value.includes('://') ? value : `${scheme}://${value}` };
 }
 
-function inBucket(bucket: Line, path: Line | undefined): string {
-  const parts = (line: Line | undefined) =>
+function inBucket(bucket: ConfLine, path: ConfLine | undefined): string {
+  const parts = (line: ConfLine | undefined) =>
     line === undefined
       ? []
-      : valueText(line.value)
+      : confValueText(line.value)
           .replace(/^s3:\/\//, '')
           .split('/');
   const [[name = ''], folders] = [parts(bucket), parts(path).filter(part => part !== '')];
   return `s3://${(folders[0] === name ? folders : [name, ...folders]).join('/')}`;
 }
 
-export const storageLines = ({ fe_conf, fe_secrets }: FeLines): Lines =>
+export const storageConfLines = ({ fe_conf, fe_secrets }: FeLines): ConfLines =>
   [...fe_conf, ...fe_secrets].filter(({ name }) => isStorageKey(name));
 
 /** Says what to write in place of the lines of a host that describe its storage. */
-export function writeSharedData(host: FeLines): string {
-  const all = storageLines(host).flatMap(line => storageLine(line, host) ?? []);
+export function sharedDataHint(host: FeLines): string {
+  const all = storageConfLines(host).flatMap(line => toSharedDataSetting(line, host) ?? []);
   const location = all.find(({ under }) => under === 'location')?.value;
-  const under = (key: 'properties' | 'secrets'): Record<string, Clean> => {
-    const lines = all.flatMap(one => (one.under === key ? [[one.name, scalarOf(one.value)]] : []));
+  const under = (key: 'properties' | 'secrets'): Record<string, CleanValue> => {
+    const lines = all.flatMap(one => (one.under === key ? [[one.name, parseScalar(one.value)]] : []));
     return lines.length === 0 ? {} : { [key]: Object.fromEntries(lines) };
   };
   if (location === undefined)
     return 'Describe the object storage under `shared_data`, with its `location`, at the top level.';
-  return `Write \`shared_data: ${yamlText({ location, ...under('properties'), ...under('secrets') })}\` at the top level.`;
+  return `Write \`shared_data: ${toInlineYaml({ location, ...under('properties'), ...under('secrets') })}\` at the top level.`;
 }
 
 /** Warns of lines about object storage in a cluster that has none: its tables would silently be on BEs. */
-export function withoutSharedData(host: FeLines): Finding[] {
-  const [first, ...others] = storageLines(host);
+export function checkUnusedStorageLines(host: FeLines): SourceFinding[] {
+  const [first, ...others] = storageConfLines(host);
   // The error about `run_mode` says it already.
   if (first === undefined || asksForSharedData(host.fe_conf)) return [];
   const lines = others.length === 0 ? 'describes' : `and ${plural(others.length, 'more line')} describe`;
@@ -94,7 +95,7 @@ export function withoutSharedData(host: FeLines): Finding[] {
       code: 'W_CONF_KEY',
       at: first.key,
       message: `\`${first.name}\` ${lines} object storage, but without \`shared_data\` the cluster keeps its tables on BEs.`,
-      hint: `If that is right, delete ${others.length === 0 ? 'the line' : 'these lines'}. If not: ${writeSharedData(host)}`,
+      hint: `If that is right, delete ${others.length === 0 ? 'the line' : 'these lines'}. If not: ${sharedDataHint(host)}`,
     },
   ];
 }
@@ -103,11 +104,15 @@ export function withoutSharedData(host: FeLines): Finding[] {
  * Refuses plaintext secrets among the storage lines. The hint does not suggest `fe_secrets`, which refuses such keys
  * once the file has `shared_data`.
  */
-export const secretsOfStorage = (host: FeLines): Finding[] =>
+export const checkStorageSecrets = (host: FeLines): SourceFinding[] =>
   host.fe_conf.flatMap(line => {
     if (!isStorageKey(line.name) || !isSurelySecret(line)) return [];
-    const entry = `${propertyOf(line.name)}: ${variableFor(line.name)}`;
+    const entry = `${volumePropertyName(line.name)}: ${suggestEnvName(line.name)}`;
     return [
-      inGit(line.name, line.key, `Delete the line. On object storage, \`shared_data.secrets\` takes \`${entry}\`.`),
+      secretInGitFinding(
+        line.name,
+        line.key,
+        `Delete the line. On object storage, \`shared_data.secrets\` takes \`${entry}\`.`,
+      ),
     ];
   });

@@ -1,36 +1,36 @@
-import type { Finding } from '../diagnostics/finding.ts';
-import { FILE_KEYS } from '../source/file-characters.ts';
-import type { Node } from '../source/node.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import { EMBEDDED_FILE_KEYS } from '../source/file-characters.ts';
+import type { YamlNode } from '../source/node.ts';
 import type { Span } from '../source/span.ts';
-import { refuseKey } from './conf.ts';
-import type { Draft } from './draft.ts';
+import { confKeyRefusal } from './conf.ts';
+import type { ClusterDraft } from './draft.ts';
 
 const dangerous = /[\p{Cc}$`"'\\]/u;
 
 /** Whether the text has only characters that are allowed under every key. */
-export const isPlainText = (text: string): boolean => !dangerous.test(text);
+export const hasOnlySafeCharacters = (text: string): boolean => !dangerous.test(text);
 
 /** Conf values may hold `${STARROCKS_HOME}`: StarRocks fills it in, and its own conf files use it. */
-const inConf = /[\p{Cc}`"'\\]|\$(?!\{STARROCKS_HOME\})/u;
+const REFUSED_IN_CONF = /[\p{Cc}`"'\\]|\$(?!\{STARROCKS_HOME\})/u;
 
 /**
  * A registry user may hold `$`: Harbor's robot accounts are named `robot$hub+deploy`, and NVIDIA's user is
  * `$oauthtoken`. That is safe, because the name reaches Docker only encoded. `$USER` and `${USER}` are refused: they
  * are meant as variables, and nothing expands them.
  */
-const inLogin = /[\p{Cc}`"'\\]|^\$(?![a-z])|\$[{(]/u;
+const REFUSED_IN_LOGIN = /[\p{Cc}`"'\\]|^\$(?![a-z])|\$[{(]/u;
 
 /**
  * Keys below which fewer characters are refused. Almost all are allowed in texts that only containers read, and the
  * compiler escapes them for Compose.
  */
-const free: ReadonlyMap<string, RegExp> = new Map([
-  ['fe_conf', inConf],
-  ['be_conf', inConf],
-  ['login', inLogin],
+const RELAXED_KEYS: ReadonlyMap<string, RegExp> = new Map([
+  ['fe_conf', REFUSED_IN_CONF],
+  ['be_conf', REFUSED_IN_CONF],
+  ['login', REFUSED_IN_LOGIN],
   ['fe_env', /\p{Cc}/u],
   ['be_env', /\p{Cc}/u],
-  ...FILE_KEYS.map(key => [key, /(?![\n\t])\p{Cc}/u] as const),
+  ...EMBEDDED_FILE_KEYS.map(key => [key, /(?![\n\t])\p{Cc}/u] as const),
 ]);
 
 const names: Readonly<Record<string, string>> = {
@@ -45,8 +45,8 @@ const names: Readonly<Record<string, string>> = {
  * files, Compose, conf files, SQL and shell arguments, and none of them needs such a character. Environment variables
  * and files of containers may hold them.
  */
-export function checkCharacters({ root }: Draft): Finding[] {
-  const findings: Finding[] = [];
+export function checkValueCharacters({ root }: ClusterDraft): SourceFinding[] {
+  const findings: SourceFinding[] = [];
   visit(root, dangerous, (value, at, refused) => {
     const match = refused.exec(value);
     if (match !== null) findings.push(refuse(match[0].charAt(0), at));
@@ -54,7 +54,7 @@ export function checkCharacters({ root }: Draft): Finding[] {
   return findings;
 }
 
-function refuse(character: string, at: Span): Finding {
+function refuse(character: string, at: Span): SourceFinding {
   const name =
     names[character] ?? (character < ' ' || character > '~' ? 'a control character' : `the character ${character}`);
   return {
@@ -65,15 +65,15 @@ function refuse(character: string, at: Span): Finding {
   };
 }
 
-function visit(node: Node, refused: RegExp, see: (value: string, at: Span, refused: RegExp) => void): void {
+function visit(node: YamlNode, refused: RegExp, see: (value: string, at: Span, refused: RegExp) => void): void {
   if (node.kind === 'scalar' && typeof node.value === 'string') see(node.value, node.at, refused);
   if (node.kind === 'list') for (const item of node.items) visit(item, refused, see);
   if (node.kind === 'map') {
     for (const [key, entry] of node.entries) {
       see(key, entry.key, refused);
       // A conf line that is refused as a whole needs no second error.
-      if (refused === inConf && refuseKey(key, '') !== undefined) continue;
-      visit(entry.value, free.get(key) ?? refused, see);
+      if (refused === REFUSED_IN_CONF && confKeyRefusal(key, '') !== undefined) continue;
+      visit(entry.value, RELAXED_KEYS.get(key) ?? refused, see);
     }
   }
 }

@@ -1,23 +1,23 @@
-import type { Finding } from '../diagnostics/finding.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
 import { isAtLeast, knownSeries } from '../releases/order.ts';
-import { OLDEST_TRIED, RECOMMENDED, UNUSABLE } from '../releases/release-table.ts';
-import { child, type Node } from '../source/node.ts';
-import type { Placed } from '../source/span.ts';
-import type { Draft } from './draft.ts';
+import { OLDEST_TESTED_SERIES, RECOMMENDED_RELEASE, UNUSABLE_RELEASES } from '../releases/release-table.ts';
+import { childNode, type YamlNode } from '../source/node.ts';
+import type { Located } from '../source/span.ts';
+import type { ClusterDraft } from './draft.ts';
 
 /** Returns a release of the series that a text names. Another series would be an upgrade that nobody asked for. */
 function releaseLike(text: string): string {
   const [, major, minor] = /(\d+)\.(\d+)/.exec(text) ?? [];
-  return knownSeries(`${Number(major)}.${Number(minor)}`)?.newest ?? RECOMMENDED;
+  return knownSeries(`${Number(major)}.${Number(minor)}`)?.newest ?? RECOMMENDED_RELEASE;
 }
 
 /** YAML reads `4.0` as a number. */
-function asNumber(root: Node): Placed<string> | undefined {
-  const node = child(child(root, 'starrocks'), 'version');
+function asNumber(root: YamlNode): Located<string> | undefined {
+  const node = childNode(childNode(root, 'starrocks'), 'version');
   return node?.kind === 'scalar' && typeof node.value === 'number' ? { value: node.source, at: node.at } : undefined;
 }
 
-export function checkVersion({ root, starrocks }: Draft): Finding[] {
+export function checkVersion({ root, starrocks }: ClusterDraft): SourceFinding[] {
   const version = starrocks.version ?? asNumber(root);
   if (version === undefined) return [];
   const { value, at } = version;
@@ -37,7 +37,7 @@ export function checkVersion({ root, starrocks }: Draft): Finding[] {
     const hint = match === null ? `Write three numbers, for example \`${releaseLike(value)}\`.` : `Write \`${meant}\`.`;
     return [{ code: 'E_VERSION', at, message: `\`${value}\` is not a StarRocks version.`, hint }];
   }
-  const unusable = UNUSABLE.get(value);
+  const unusable = UNUSABLE_RELEASES.get(value);
   if (unusable !== undefined) {
     return [
       {
@@ -48,13 +48,13 @@ export function checkVersion({ root, starrocks }: Draft): Finding[] {
       },
     ];
   }
-  if (isAtLeast(value, `${OLDEST_TRIED}.0`)) return [];
+  if (isAtLeast(value, `${OLDEST_TESTED_SERIES}.0`)) return [];
   return [
     {
       code: 'W_VERSION_UNTRIED',
       at,
-      message: `StarRocks ${value} is older than ${OLDEST_TRIED}, the oldest tested release.`,
-      hint: `Use \`${RECOMMENDED}\` for a new cluster.`,
+      message: `StarRocks ${value} is older than ${OLDEST_TESTED_SERIES}, the oldest tested release.`,
+      hint: `Use \`${RECOMMENDED_RELEASE}\` for a new cluster.`,
     },
   ];
 }

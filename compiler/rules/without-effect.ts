@@ -2,14 +2,14 @@
  * Variables of app.env, which hand-made containers often have. StarRocks does not read them, so adding or removing them
  * restarts nothing.
  */
-const OF_OTHERS = new Set(['KAFKA_HOST', 'LOCAL_HOST']);
+const APP_ENV_VARIABLES = new Set(['KAFKA_HOST', 'LOCAL_HOST']);
 
-export const isOfOthers = (variable: string): boolean => OF_OTHERS.has(variable);
+export const isAppEnvVariable = (variable: string): boolean => APP_ENV_VARIABLES.has(variable);
 
 /**
  * Whether a mounted file is a script that nothing refers to, such as the entrypoint of a hand-made container. Adding or
  * removing it restarts nothing.
  * @param named all text that could start a script in the container, such as its conf file and its environment
  */
-export const isOldScript = (target: string, named: string): boolean =>
+export const isUnusedScript = (target: string, named: string): boolean =>
   target.endsWith('.sh') && !named.includes(target);

@@ -1,5 +1,5 @@
 /** Effects of an edit on a running cluster, in the words of the documentation. */
-const CLAUSES = {
+const EDIT_CLAUSES = {
   none: 'changes nothing on the machines',
   live: 'is applied by SQL, and nothing restarts',
   refresh: 'replaces files, and nothing restarts',
@@ -11,17 +11,17 @@ const CLAUSES = {
   immutable: 'is refused',
 } as const;
 
-export type EditClass = keyof typeof CLAUSES;
+export type EditClass = keyof typeof EDIT_CLAUSES;
 
 /** `x-edit` as cluster.schema.json has it, beside every key that holds a value. */
-export interface WrittenEdit {
+export interface EditAnnotation {
   readonly class: string;
   readonly services?: readonly string[];
   readonly shares?: boolean;
   readonly note?: string;
 }
 
-export interface Edit {
+export interface EditEffect {
   readonly class: EditClass;
   /** The services whose containers the deploy recreates; only `restart` and `rolling` have them. */
   readonly services: 'FE' | 'BE' | 'BE and FE' | null;
@@ -35,9 +35,9 @@ export interface Edit {
  * Checks an `x-edit` of the schema.
  * @throws if the class is unknown, the services do not fit the class, or `immutable` has no note
  */
-export function readEdit(written: WrittenEdit): Edit {
+export function readEditEffect(written: EditAnnotation): EditEffect {
   const { class: name, note = null, shares = false } = written;
-  if (!isClass(name)) throw new Error(`x-edit: there is no class ${name}`);
+  if (!isEditClass(name)) throw new Error(`x-edit: there is no class ${name}`);
   const services = written.services === undefined ? null : servicesOf(written.services);
   if ((services !== null) !== (name === 'restart' || name === 'rolling')) {
     throw new Error(`x-edit: ${name} ${services === null ? 'lacks' : 'has'} services`);
@@ -46,9 +46,9 @@ export function readEdit(written: WrittenEdit): Edit {
   return { class: name, services, shares, note };
 }
 
-const isClass = (name: string): name is EditClass => Object.hasOwn(CLAUSES, name);
+const isEditClass = (name: string): name is EditClass => Object.hasOwn(EDIT_CLAUSES, name);
 
-function servicesOf(written: readonly string[]): Edit['services'] {
+function servicesOf(written: readonly string[]): EditEffect['services'] {
   const name = written.join(' and ');
   if (name === 'FE' || name === 'BE' || name === 'BE and FE') return name;
   throw new Error(`x-edit: services are BE, FE, or BE and FE, not ${name}`);
@@ -63,9 +63,9 @@ const RESTARTS = {
 const ROLLS = { FE: 'the FEs', BE: 'the BEs', 'BE and FE': 'all nodes, role by role' } as const;
 
 /** Returns the end of a sentence that begins with `A change later`, with its full stop. */
-export function editClause(edit: Edit): string {
+export function describeEditEffect(edit: EditEffect): string {
   const { services, shares, note } = edit;
   const what = services === null ? '' : ` ${(edit.class === 'rolling' ? ROLLS : RESTARTS)[services]}`;
   const others = shares ? '; services of the same machine whose memory it changes restart too' : '';
-  return `${CLAUSES[edit.class]}${what}${others}.${note === null ? '' : ` ${note}`}`;
+  return `${EDIT_CLAUSES[edit.class]}${what}${others}.${note === null ? '' : ` ${note}`}`;
 }

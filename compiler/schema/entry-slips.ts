@@ -1,39 +1,48 @@
-import type { Finding } from '../diagnostics/finding.ts';
-import { nearest } from '../diagnostics/nearest.ts';
-import { unlessSecret } from '../rules/secret-conf.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import { nearestMatch } from '../diagnostics/nearest.ts';
+import { hideIfSecret } from '../rules/secret-conf.ts';
 import { keyOfShortEntry } from '../source/line-slip.ts';
-import { type Entry, type MapNode, type Node, type ScalarNode, withItems, withValues } from '../source/node.ts';
+import {
+  type MapEntry,
+  type MapNode,
+  mapEntryValues,
+  mapListItems,
+  type ScalarNode,
+  type YamlNode,
+} from '../source/node.ts';
 import type { Span } from '../source/span.ts';
 import schema from './keys.json' with { type: 'json' };
-import { isConfReader, resolve, type SchemaNode, schemaOfKey, typesOf } from './keys.ts';
-import { roleFrom, written } from './right-form.ts';
+import { isConfMappingKind, resolveSchemaRef, type SchemaNode, schemaOfKey, schemaTypes } from './keys.ts';
+import { guessFeRole, previewValue } from './right-form.ts';
 
 /**
  * Reads mappings whose keys hold a part of their value, such as `{address:192.168.1.12}` or `192.168.1.12: { fe: none }`,
  * as they are meant, so that the mistake does not cause further errors.
  * @returns the corrected file, and an error for each such mapping that shows what to write
  */
-export function mendEntries(root: Node): { root: Node; findings: Finding[] } {
-  const findings: Finding[] = [];
-  return { root: corrected(root, schema, findings), findings };
+export function repairEntries(root: YamlNode): { root: YamlNode; findings: SourceFinding[] } {
+  const findings: SourceFinding[] = [];
+  return { root: repairNode(root, schema, findings), findings };
 }
 
-function corrected(node: Node, reference: SchemaNode, findings: Finding[]): Node {
-  const described = resolve(reference);
+function repairNode(node: YamlNode, reference: SchemaNode, findings: SourceFinding[]): YamlNode {
+  const described = resolveSchemaRef(reference);
   if (node.kind === 'scalar') return node;
-  if (node.kind === 'list') return withItems(node, item => corrected(item, described.items ?? {}, findings));
-  const spaced = withBlanks(node, findings);
-  const list = typesOf(described).includes('array') ? listOf(spaced, resolve(described.items ?? {}), findings) : null;
-  if (list !== null) return corrected(list, described, findings);
-  const named = isConfReader(described['x-kind'])
-    ? withoutEquals(withCommas(spaced, findings), findings)
-    : withIdentity(spaced, described, findings);
-  return withValues(named, (value, name) => corrected(value, schemaOfKey(described, name) ?? {}, findings));
+  if (node.kind === 'list') return mapListItems(node, item => repairNode(item, described.items ?? {}, findings));
+  const spaced = splitAtColons(node, findings);
+  const list = schemaTypes(described).includes('array')
+    ? listOf(spaced, resolveSchemaRef(described.items ?? {}), findings)
+    : null;
+  if (list !== null) return repairNode(list, described, findings);
+  const named = isConfMappingKind(described['x-kind'])
+    ? withoutEquals(rejoinAtCommas(spaced, findings), findings)
+    : withRequiredKey(spaced, described, findings);
+  return mapEntryValues(named, (value, name) => repairNode(value, schemaOfKey(described, name) ?? {}, findings));
 }
 
 /** Between braces, YAML reads `fe:observer` as one key without a value. */
-function withBlanks(map: MapNode, findings: Finding[]): MapNode {
-  const split = [...map.entries].map(([name, entry]): [string, Entry] => {
+function splitAtColons(map: MapNode, findings: SourceFinding[]): MapNode {
+  const split = [...map.entries].map(([name, entry]): [string, MapEntry] => {
     const [, key, value] = /^([\w.]+):([^\s:/].*|\/(?!\/).*)$/.exec(name) ?? [];
     if (key === undefined || value === undefined || !isEmpty(entry.value)) return [name, entry];
     return [key, { ...entry, value: scalar(value, entry.key) }];
@@ -45,14 +54,14 @@ function withBlanks(map: MapNode, findings: Finding[]): MapNode {
     code: 'E_YAML_SYNTAX',
     at: map.at,
     message: `A blank is missing after ${joined === 1 ? 'a colon' : `${joined} colons`}.`,
-    hint: `Write \`${whole(mended)}\`.`,
+    hint: `Write \`${fullInlineYaml(mended)}\`.`,
   });
   return mended;
 }
 
 /** Between braces, YAML reads `audit_log_modules: slow_query, query` as two keys, the second without a value. */
-function withCommas(map: MapNode, findings: Finding[]): MapNode {
-  const entries: [string, Entry][] = [];
+function rejoinAtCommas(map: MapNode, findings: SourceFinding[]): MapNode {
+  const entries: [string, MapEntry][] = [];
   const joined = new Map<string, ScalarNode>();
   for (const [name, entry] of map.entries) {
     const [owner, before] = entries.at(-1) ?? [];
@@ -69,41 +78,43 @@ function withCommas(map: MapNode, findings: Finding[]): MapNode {
       code: 'E_YAML_SYNTAX',
       at,
       message: `Between braces, a comma ends the value of \`${name}\`, and YAML reads the rest as keys without values.`,
-      hint: `Put the whole value in quotes: \`${name}: "${unlessSecret(name, source)}"\`. If a key follows the comma, give it a colon and a value.`,
+      hint: `Put the whole value in quotes: \`${name}: "${hideIfSecret(name, source)}"\`. If a key follows the comma, give it a colon and a value.`,
     });
   return joined.size === 0
     ? map
-    : withValues({ ...map, entries: new Map(entries) }, (value, name) => joined.get(name) ?? value);
+    : mapEntryValues({ ...map, entries: new Map(entries) }, (value, name) => joined.get(name) ?? value);
 }
 
 /** People copy `key = x` from a conf file as `key: = x`. StarRocks would then get the value `= x`. */
-const withoutEquals = (map: MapNode, findings: Finding[]): MapNode =>
-  withValues(map, (value, name) => {
+const withoutEquals = (map: MapNode, findings: SourceFinding[]): MapNode =>
+  mapEntryValues(map, (value, name) => {
     const [, meant] = isUnquoted(value) ? (/^= *(\S.*)$/.exec(value.source) ?? []) : [];
     if (meant === undefined) return value;
     findings.push({
       code: 'E_FORMAT',
       at: value.at,
       message: `The value of \`${name}\` begins with \`=\`, which StarRocks would read as a part of it.`,
-      hint: `Write \`${name}: ${unlessSecret(name, meant)}\`. If the \`=\` belongs to the value, put the value in quotes.`,
+      hint: `Write \`${name}: ${hideIfSecret(name, meant)}\`. If the \`=\` belongs to the value, put the value in quotes.`,
     });
     return scalar(meant, value.at);
   });
 
 /** The span of a quoted value includes the quotes, so it is longer than the text. */
-const isUnquoted = (node: Node | undefined): node is ScalarNode =>
+const isUnquoted = (node: YamlNode | undefined): node is ScalarNode =>
   node?.kind === 'scalar' && node.source.length === node.at.end - node.at.start;
 
 /** Reads machines or folders that are keys of one mapping, as in an inventory of Ansible, as a list. */
-function listOf(map: MapNode, item: SchemaNode, findings: Finding[]): Node | null {
+function listOf(map: MapNode, item: SchemaNode, findings: SourceFinding[]): YamlNode | null {
   const [identity = ''] = item.required ?? [];
   const names = [...map.entries];
   if (names.length === 0 || !names.every(([name]) => keyOfShortEntry(name) === identity)) return null;
-  const items = names.map(([name, { key, value }]): Node => {
+  const items = names.map(([name, { key, value }]): YamlNode => {
     const entry: MapNode = { kind: 'map', at: key, entries: new Map([[name, { key, value }]]) };
-    return isEmpty(value) && typesOf(item).includes('string') ? scalar(name, key) : withIdentity(entry, item, []);
+    return isEmpty(value) && schemaTypes(item).includes('string')
+      ? scalar(name, key)
+      : withRequiredKey(entry, item, []);
   });
-  const shown = items.slice(0, 3).map(whole);
+  const shown = items.slice(0, 3).map(fullInlineYaml);
   findings.push({
     code: 'E_TYPE',
     at: map.at,
@@ -117,7 +128,11 @@ function listOf(map: MapNode, item: SchemaNode, findings: Finding[]): Node | nul
 }
 
 /** Adds the key that an entry lacks, if its value was written as a key: `- 192.168.1.12: { fe: observer }`. */
-function withIdentity(map: MapNode, { required = [], properties = {} }: SchemaNode, findings: Finding[]): MapNode {
+function withRequiredKey(
+  map: MapNode,
+  { required = [], properties = {} }: SchemaNode,
+  findings: SourceFinding[],
+): MapNode {
   const [identity = ''] = required;
   const found = [...map.entries].filter(([name]) => keyOfShortEntry(name) === identity);
   const [[name, { key, value }] = [undefined, { key: map.at, value: map }]] = found;
@@ -129,23 +144,23 @@ function withIdentity(map: MapNode, { required = [], properties = {} }: SchemaNo
     code: 'E_MISSING_KEY',
     at: map.at,
     message: `\`${name}\` is written as a key, but is the \`${identity}\` of this entry.`,
-    hint: `Write \`- ${whole(mended)}\`.`,
+    hint: `Write \`- ${fullInlineYaml(mended)}\`.`,
   });
   return mended;
 }
 
 /** Finds the setting that a single word means: `observer` is a value of `fe`, and `SSD` one of `medium`. */
-function settingOf(value: Node, properties: Readonly<Record<string, SchemaNode>>): [string, Entry][] {
+function settingOf(value: YamlNode, properties: Readonly<Record<string, SchemaNode>>): [string, MapEntry][] {
   if (value.kind !== 'scalar' || isEmpty(value)) return [];
   for (const [name, reference] of Object.entries(properties)) {
-    const { enum: words = [] } = resolve(reference);
-    const word = nearest(value.source, words, 1) ?? (name === 'fe' ? roleFrom(value.source) : undefined);
+    const { enum: words = [] } = resolveSchemaRef(reference);
+    const word = nearestMatch(value.source, words, 1) ?? (name === 'fe' ? guessFeRole(value.source) : undefined);
     if (word !== undefined) return [[name, { key: value.at, value: scalar(word, value.at) }]];
   }
   return [];
 }
 
-const isEmpty = (node: Node): boolean => node.kind === 'scalar' && node.value === null;
+const isEmpty = (node: YamlNode): boolean => node.kind === 'scalar' && node.value === null;
 
 /** Returns the node that YAML would make of this unquoted text. */
 function scalar(source: string, at: Span): ScalarNode {
@@ -154,4 +169,4 @@ function scalar(source: string, at: Span): ScalarNode {
   return { kind: 'scalar', at, value: truth ?? number ?? source, source };
 }
 
-const whole = (node: Node): string => written(node, '', Number.POSITIVE_INFINITY);
+const fullInlineYaml = (node: YamlNode): string => previewValue(node, '', Number.POSITIVE_INFINITY);

@@ -1,18 +1,18 @@
 import type { DefinedError } from 'ajv';
-import { capital } from '../diagnostics/capital.ts';
-import type { Code } from '../diagnostics/code.ts';
-import type { Finding } from '../diagnostics/finding.ts';
-import { nearest } from '../diagnostics/nearest.ts';
-import { isNothing } from '../forms/clean-value.ts';
-import { child, items, type Node } from '../source/node.ts';
-import { FIRST_KEYS } from '../source/refusal.ts';
+import { capitalize } from '../diagnostics/capital.ts';
+import type { DiagnosticCode } from '../diagnostics/code.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import { nearestMatch } from '../diagnostics/nearest.ts';
+import { isNoneWord } from '../forms/clean-value.ts';
+import { childNode, listItems, type YamlNode } from '../source/node.ts';
+import { FIRST_KEYS_HINT } from '../source/refusal.ts';
 import type { Span } from '../source/span.ts';
-import { below, type SchemaNode, schemaKey, typesOf } from './keys.ts';
-import { rightForm, serverKeys } from './right-form.ts';
+import { childKeyPath, type SchemaNode, schemaKeyAt, schemaTypes } from './keys.ts';
+import { suggestServerKeys, suggestValue } from './right-form.ts';
 
 /** The place of an error, in the terms of cluster.yaml. */
-interface Place {
-  readonly node: Node;
+interface ErrorPlace {
+  readonly node: YamlNode;
   /** The words for a sentence: `` `ports` ``, `` an entry of `hosts` ``, `the file`. */
   readonly name: string;
   /** As in `SchemaKey.path`, '' for the file itself. */
@@ -25,7 +25,7 @@ interface Place {
  * @param error from Ajv with `verbose`, which adds the schema of the value
  * @param root the file that Ajv checked
  */
-export function explainSchemaError(error: DefinedError, root: Node): Finding {
+export function explainSchemaError(error: DefinedError, root: YamlNode): SourceFinding {
   const place = locate(error, root);
   switch (error.keyword) {
     case 'additionalProperties':
@@ -47,61 +47,61 @@ export function explainSchemaError(error: DefinedError, root: Node): Finding {
     case 'maximum':
       return outOfRange(place);
     case 'minItems':
-      return finding('E_VALUE', place, `${capital(place.name)} is empty.`, example(place));
+      return finding('E_VALUE', place, `${capitalize(place.name)} is empty.`, example(place));
     default:
       return finding(
         'E_VALUE',
         place,
-        `${capital(place.name)} is not valid: ${error.message ?? error.keyword}.`,
+        `${capitalize(place.name)} is not valid: ${error.message ?? error.keyword}.`,
         example(place),
       );
   }
 }
 
-function hintForForm(place: Place): string {
+function hintForForm(place: ErrorPlace): string {
   const value = shown(place.node);
   const [key = ''] = /(ssh_)?host$/.exec(place.path) ?? [];
-  const server = key === '' ? undefined : serverKeys(value, key);
+  const server = key === '' ? undefined : suggestServerKeys(value, key);
   if (server !== undefined) return `Write \`${server}\`.`;
-  const meant = rightForm(place.node, place.schema);
+  const meant = suggestValue(place.node, place.schema);
   return meant === undefined ? example(place) : `Write \`${meant}\`.`;
 }
 
-function locate(error: DefinedError, root: Node): Place {
+function locate(error: DefinedError, root: YamlNode): ErrorPlace {
   const steps = error.instancePath
     .split('/')
     .slice(1)
     .map(step => step.replaceAll('~1', '/').replaceAll('~0', '~'));
-  let node: Node | undefined = root;
+  let node: YamlNode | undefined = root;
   let path = '';
   let name = 'the file';
   for (const step of steps) {
     if (node?.kind === 'list') {
-      node = items(node)[Number(step)];
+      node = listItems(node)[Number(step)];
       name = `an entry of ${name}`;
       path += '[]';
     } else {
-      node = child(node, step);
+      node = childNode(node, step);
       name = `\`${step}\``;
-      path = below(path, step);
+      path = childKeyPath(path, step);
     }
   }
   return { node: node ?? root, name, path, schema: (error.parentSchema ?? {}) as SchemaNode };
 }
 
-function finding(code: Code, place: Place, message: string, hint: string): Finding {
+function finding(code: DiagnosticCode, place: ErrorPlace, message: string, hint: string): SourceFinding {
   return { code, at: place.node.at, message, hint };
 }
 
-function example(place: Place): string {
+function example(place: ErrorPlace): string {
   const [first] = place.schema.examples ?? [];
-  if (place.path === '') return FIRST_KEYS;
+  if (place.path === '') return FIRST_KEYS_HINT;
   return first === undefined ? 'Write one value.' : `For example \`${flow(first)}\`.`;
 }
 
-function unknownKey(place: Place, key: string): Finding {
+function unknownKey(place: ErrorPlace, key: string): SourceFinding {
   const at: Span = (place.node.kind === 'map' ? place.node.entries.get(key)?.key : undefined) ?? place.node.at;
-  const message = `${capital(place.name)} has no key \`${key}\`.`;
+  const message = `${capitalize(place.name)} has no key \`${key}\`.`;
   if (isPortOfAllFes(place.path, key)) return portOfAllFes(key, at);
   if (place.path === 'images' && COMPUTE_NODES.includes(key))
     return { code: 'E_UNKNOWN_KEY', at, message, hint: 'Delete it: compute nodes run the image of BEs, `images.be`.' };
@@ -128,12 +128,12 @@ const HINTS: ReadonlyMap<string, string> = new Map([
 ]);
 
 const isPortOfAllFes = (owner: string, key: string): boolean =>
-  owner.endsWith('].ports') && schemaKey(`defaults.ports.${key}`) !== undefined;
+  owner.endsWith('].ports') && schemaKeyAt(`defaults.ports.${key}`) !== undefined;
 
 /** Tells whether an unknown key has a message of its own, which says more than a guess at its right place. */
-export const isExplained = (owner: string, key: string): boolean => HINTS.has(key) || isPortOfAllFes(owner, key);
+export const hasOwnKeyHint = (owner: string, key: string): boolean => HINTS.has(key) || isPortOfAllFes(owner, key);
 
-function portOfAllFes(key: string, at: Span): Finding {
+function portOfAllFes(key: string, at: Span): SourceFinding {
   return {
     code: 'E_PORT_PLACE',
     at,
@@ -142,12 +142,12 @@ function portOfAllFes(key: string, at: Span): Finding {
   };
 }
 
-function missingKey(place: Place, key: string): Finding {
-  const [first] = schemaKey(below(place.path, key))?.examples ?? [];
+function missingKey(place: ErrorPlace, key: string): SourceFinding {
+  const [first] = schemaKeyAt(childKeyPath(place.path, key))?.examples ?? [];
   const value = first === undefined ? '…' : flow(first);
   const dash = place.path === 'hosts[]' ? ', or delete the dash if this belongs to the entry above' : '';
   const hint = `Add \`${key}: ${value}\`${dash}.`;
-  return finding('E_MISSING_KEY', place, `${capital(place.name)} lacks \`${key}\`.`, hint);
+  return finding('E_MISSING_KEY', place, `${capitalize(place.name)} lacks \`${key}\`.`, hint);
 }
 
 /** Writes an example of the schema in YAML's flow style. */
@@ -168,8 +168,8 @@ const typeNames: Readonly<Record<string, string>> = {
   array: 'a list',
 };
 
-function wrongType(place: Place): Finding {
-  const types = typesOf(place.schema);
+function wrongType(place: ErrorPlace): SourceFinding {
+  const types = schemaTypes(place.schema);
   const { patternErrorMessage } = place.schema;
   const wanted =
     place.schema['x-kind'] === 'seconds'
@@ -177,60 +177,65 @@ function wrongType(place: Place): Finding {
       : types.map(type => typeNames[type] ?? type).join(' or ');
   const { node, name } = place;
   if (node.kind === 'scalar' && node.value === null && place.path.endsWith('[]'))
-    return finding('E_TYPE', place, `${capital(name)} has no value.`, 'Delete the dash, or write a value behind it.');
+    return finding(
+      'E_TYPE',
+      place,
+      `${capitalize(name)} has no value.`,
+      'Delete the dash, or write a value behind it.',
+    );
   if (node.kind === 'scalar' && node.value === null)
     return finding(
       'E_TYPE',
       place,
-      `${capital(name)} has no value.`,
+      `${capitalize(name)} has no value.`,
       place.schema.examples === undefined ? 'Write one, or delete the line.' : example(place),
     );
   // `be` takes text, but only the word `none`, so the schema's own message says more than a list of types.
   const wide = types.includes('object') && types.length > 1;
-  const message = (wide ? patternErrorMessage : undefined) ?? `${capital(name)} is ${wanted}, not ${kindOf(node)}.`;
+  const message = (wide ? patternErrorMessage : undefined) ?? `${capitalize(name)} is ${wanted}, not ${kindOf(node)}.`;
   return finding('E_TYPE', place, message, hintForType(types, place));
 }
 
-function kindOf(node: Node): string {
+function kindOf(node: YamlNode): string {
   if (node.kind === 'map') return 'a mapping';
   if (node.kind === 'list') return 'a list';
   if (typeof node.value === 'string') return `the text \`${shown(node)}\``;
   return typeof node.value === 'number' ? `the number ${node.source}` : `\`${node.value}\``;
 }
 
-function hintForType(types: readonly string[], place: Place): string {
+function hintForType(types: readonly string[], place: ErrorPlace): string {
   const { node, schema } = place;
-  const meant = rightForm(node, schema);
+  const meant = suggestValue(node, schema);
   // For `fe: [observer]`, show the key too, or the hint would look like the text that is already there.
   const key = node.kind === 'list' && schema.enum !== undefined ? `${place.path.split('.').at(-1)}: ` : '';
   if (meant !== undefined) return `Write \`${key}${meant}\`.`;
-  if (node.kind === 'scalar' && types.includes('object') && isNothing(node.source)) return 'Delete it.';
+  if (node.kind === 'scalar' && types.includes('object') && isNoneWord(node.source)) return 'Delete it.';
   // If the user wrote a number instead of text, show the form of that text: "write text" would not help.
   const form = node.kind === 'scalar' && !types.includes('object') ? schema.patternErrorMessage : undefined;
   return form === undefined ? example(place) : `${example(place).replace(/\.$/, '')}: ${uncapital(form)}`;
 }
 
-function unknownValue(place: Place): Finding {
+function unknownValue(place: ErrorPlace): SourceFinding {
   const allowed = place.schema.enum ?? [];
   const value = shown(place.node);
-  const near = nearest(value, allowed) ?? rightForm(place.node, place.schema);
+  const near = nearestMatch(value, allowed) ?? suggestValue(place.node, place.schema);
   const list = allowed.map(name => `\`${name}\``).join(', ');
   const hint = near === undefined ? `Write one of ${list}.` : `Did you mean \`${near}\`? Allowed: ${list}.`;
-  return finding('E_VALUE', place, `${capital(place.name)} cannot be \`${value}\`.`, hint);
+  return finding('E_VALUE', place, `${capitalize(place.name)} cannot be \`${value}\`.`, hint);
 }
 
-function outOfRange(place: Place): Finding {
+function outOfRange(place: ErrorPlace): SourceFinding {
   const { minimum = 0, maximum = 0 } = place.schema;
   const none = place.path.endsWith('be.count') && shown(place.node) === '0';
   return finding(
     'E_RANGE',
     place,
-    `${capital(place.name)} is ${shown(place.node)}, outside ${minimum} to ${maximum}.`,
+    `${capitalize(place.name)} is ${shown(place.node)}, outside ${minimum} to ${maximum}.`,
     none ? 'For a machine without a BE, write `be: none`.' : `Write a number from ${minimum} to ${maximum}.`,
   );
 }
 
-function shown(node: Node): string {
+function shown(node: YamlNode): string {
   if (node.kind !== 'scalar') return node.kind;
   const value = String(node.value);
   return value.length > 60 ? `${value.slice(0, 57)}…` : value;

@@ -1,4 +1,4 @@
-import { type Edit, readEdit, type WrittenEdit } from './edit-class.ts';
+import { type EditAnnotation, type EditEffect, readEditEffect } from './edit-class.ts';
 import schema from './keys.json' with { type: 'json' };
 
 /** A key of cluster.yaml as the schema describes it. */
@@ -18,11 +18,11 @@ export interface SchemaKey {
   readonly default: string | null;
   readonly examples: readonly unknown[];
   /** The effect of an edit on a running cluster; null for a mapping that only holds other keys. */
-  readonly edit: Edit | null;
+  readonly edit: EditEffect | null;
 }
 
 /** Keywords for editors, the README and tests; the validator ignores them. */
-export const annotations = ['patternErrorMessage', 'x-default', 'x-edit', 'x-kind'];
+export const ANNOTATION_KEYWORDS = ['patternErrorMessage', 'x-default', 'x-edit', 'x-kind'];
 
 export interface SchemaNode {
   readonly $ref?: string;
@@ -30,7 +30,7 @@ export interface SchemaNode {
   readonly description?: string;
   readonly default?: unknown;
   readonly 'x-default'?: string;
-  readonly 'x-edit'?: WrittenEdit;
+  readonly 'x-edit'?: EditAnnotation;
   /** The kind of value, which decides the forms that `normalizeKind` accepts. */
   readonly 'x-kind'?: string;
   readonly examples?: readonly unknown[];
@@ -44,13 +44,13 @@ export interface SchemaNode {
   readonly items?: SchemaNode;
 }
 
-export type Definitions = typeof schema.definitions;
+export type SchemaDefinitions = typeof schema.definitions;
 const byReference: ReadonlyMap<string, SchemaNode> = new Map(
   Object.entries(schema.definitions).map(([name, node]) => [`#/definitions/${name}`, node]),
 );
 
 /** Returns the schema that a node refers to, or the node itself. This schema refers only to its own `definitions`. */
-export const resolve = (node: SchemaNode): SchemaNode =>
+export const resolveSchemaRef = (node: SchemaNode): SchemaNode =>
   node.$ref === undefined ? node : (byReference.get(node.$ref) ?? {});
 
 /** Returns the schema of a key of this mapping, or undefined if it has no such key. */
@@ -58,9 +58,10 @@ export const schemaOfKey = ({ properties = {} }: SchemaNode, name: string): Sche
   Object.hasOwn(properties, name) ? properties[name] : undefined;
 
 /** The kinds of mappings whose lines StarRocks reads. FEs read the properties of a storage volume as they read their conf file. */
-export type ConfReader = 'fe_conf' | 'be_conf' | 'volume';
+export type ConfMappingKind = 'fe_conf' | 'be_conf' | 'volume';
 
-export const isConfReader = (kind = ''): kind is ConfReader => ['fe_conf', 'be_conf', 'volume'].includes(kind);
+export const isConfMappingKind = (kind = ''): kind is ConfMappingKind =>
+  ['fe_conf', 'be_conf', 'volume'].includes(kind);
 
 /**
  * Returns every key of cluster.yaml in the order of the schema, each mapping before its keys.
@@ -73,16 +74,16 @@ export function schemaKeys(): readonly SchemaKey[] {
 
 let everyKey: readonly SchemaKey[] | undefined;
 
-export const schemaKey = (path: string): SchemaKey | undefined => schemaKeys().find(key => key.path === path);
+export const schemaKeyAt = (path: string): SchemaKey | undefined => schemaKeys().find(key => key.path === path);
 
 /** Returns the path of a key in the mapping at `path`. */
-export const below = (path: string, name: string): string => (path === '' ? name : `${path}.${name}`);
+export const childKeyPath = (path: string, name: string): string => (path === '' ? name : `${path}.${name}`);
 
 function keysOf(owner: SchemaNode, path: string): SchemaKey[] {
   return Object.entries(owner.properties ?? {}).flatMap(([name, reference]) => {
-    const node = resolve(reference);
+    const node = resolveSchemaRef(reference);
     const key = keyOf(owner, path, name, node);
-    const item = node.items === undefined ? undefined : resolve(node.items);
+    const item = node.items === undefined ? undefined : resolveSchemaRef(node.items);
     return [key, ...keysOf(node, key.path), ...(item === undefined ? [] : keysOf(item, `${key.path}[]`))];
   });
 }
@@ -90,20 +91,20 @@ function keysOf(owner: SchemaNode, path: string): SchemaKey[] {
 function keyOf(owner: SchemaNode, path: string, name: string, node: SchemaNode): SchemaKey {
   const required = owner.required?.includes(name) ?? false;
   return {
-    path: below(path, name),
+    path: childKeyPath(path, name),
     name,
     owner: path,
     required,
-    types: typesOf(node),
+    types: schemaTypes(node),
     values: node.enum ?? null,
     description: node.description ?? '',
     default: required ? null : (node['x-default'] ?? JSON.stringify(node.default)),
     examples: node.examples ?? [],
-    edit: node['x-edit'] === undefined ? null : readEdit(node['x-edit']),
+    edit: node['x-edit'] === undefined ? null : readEditEffect(node['x-edit']),
   };
 }
 
-export function typesOf(node: SchemaNode): readonly string[] {
+export function schemaTypes(node: SchemaNode): readonly string[] {
   if (node.type === undefined) return [];
   return typeof node.type === 'string' ? [node.type] : node.type;
 }

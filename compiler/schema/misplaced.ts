@@ -1,26 +1,36 @@
-import type { Finding } from '../diagnostics/finding.ts';
-import { nearest } from '../diagnostics/nearest.ts';
-import { type Entry, type MapNode, type Node, withItems } from '../source/node.ts';
-import { isExplained } from './explain.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import { nearestMatch } from '../diagnostics/nearest.ts';
+import { type MapEntry, type MapNode, mapListItems, type YamlNode } from '../source/node.ts';
+import { hasOwnKeyHint } from './explain.ts';
 import schema from './keys.json' with { type: 'json' };
-import { below, resolve, type SchemaKey, type SchemaNode, schemaKey, schemaKeys, schemaOfKey } from './keys.ts';
-import { roleFrom, written } from './right-form.ts';
+import {
+  childKeyPath,
+  resolveSchemaRef,
+  type SchemaKey,
+  type SchemaNode,
+  schemaKeyAt,
+  schemaKeys,
+  schemaOfKey,
+} from './keys.ts';
+import { guessFeRole, previewValue } from './right-form.ts';
 
 /** Names that Ansible, StarGo and people use for the settings under `ssh`. */
-export const LOGIN_NAMES: Readonly<Record<'user' | 'port' | 'sudo', readonly string[]>> = {
+export const SSH_KEY_SYNONYMS: Readonly<Record<'user' | 'port' | 'sudo', readonly string[]>> = {
   user: ['user', 'ssh_user', 'username', 'remote_user', 'ansible_user', 'ansible_ssh_user'],
   port: ['ssh_port', 'ansible_port', 'ansible_ssh_port'],
   sudo: ['become', 'ansible_become'],
 };
 
-function ofLogin(owner: string): Readonly<Record<string, string>> {
-  const pairs = Object.entries(LOGIN_NAMES).flatMap(([key, all]) => all.map(name => [name, `${owner}${key}`] as const));
+function sshSynonyms(owner: string): Readonly<Record<string, string>> {
+  const pairs = Object.entries(SSH_KEY_SYNONYMS).flatMap(([key, all]) =>
+    all.map(name => [name, `${owner}${key}`] as const),
+  );
   return Object.fromEntries(pairs);
 }
 
 /** Marks a target next to the current mapping: the memory of a BE belongs under `be`, not under `resources`. */
 const BESIDE = '../';
-const ofMemory: Readonly<Record<string, string>> = {
+const MEMORY_SYNONYMS: Readonly<Record<string, string>> = {
   ...Object.fromEntries(['fe_memory', 'fe_mem', 'fe_mem_limit', 'fe_xmx'].map(name => [name, 'fe_heap'])),
   ...Object.fromEntries(
     ['be_memory', 'be_mem', 'be_mem_limit', 'be_memory_limit', 'mem_limit'].map(name => [
@@ -31,7 +41,7 @@ const ofMemory: Readonly<Record<string, string>> = {
 };
 
 /** Other names that people use for a key, by the mapping that holds the key. */
-const otherNames: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+const KEY_SYNONYMS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   '': {
     host: 'hosts',
     nodes: 'hosts',
@@ -59,7 +69,7 @@ const otherNames: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     machine: 'address',
     server: 'address',
     role: 'fe',
-    ...ofLogin('ssh.'),
+    ...sshSynonyms('ssh.'),
     ansible_host: 'ssh.ssh_host',
     meta_dir: 'folders.fe_meta',
     storage_dir: 'be.storage',
@@ -72,55 +82,55 @@ const otherNames: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       { cpuset_mems: 'memory_nodes', numa: 'memory_nodes', cpuset_cpus: 'cpuset' },
     ]),
   ),
-  defaults: ofLogin('ssh.'),
-  'hosts[].ssh': { host: 'ssh_host', hostname: 'ssh_host', address: 'ssh_host', ip: 'ssh_host', ...ofLogin('') },
-  'defaults.ssh': ofLogin(''),
-  ...Object.fromEntries(['hosts[].resources', 'defaults.resources'].map(owner => [owner, ofMemory])),
+  defaults: sshSynonyms('ssh.'),
+  'hosts[].ssh': { host: 'ssh_host', hostname: 'ssh_host', address: 'ssh_host', ip: 'ssh_host', ...sshSynonyms('') },
+  'defaults.ssh': sshSynonyms(''),
+  ...Object.fromEntries(['hosts[].resources', 'defaults.resources'].map(owner => [owner, MEMORY_SYNONYMS])),
 };
 
 /**
  * Moves each misplaced or misnamed key to its right place, so that the mistake does not cause further errors.
  * @returns the corrected file, and for each such key an error that shows what to write
  */
-export function placeKeys(root: Node): { root: Node; findings: Finding[] } {
-  const placing = new Placing();
+export function relocateMisplacedKeys(root: YamlNode): { root: YamlNode; findings: SourceFinding[] } {
+  const placing = new KeyRelocator();
   const placed = placing.visit(root, schema, '');
   return { root: placing.settle(placed), findings: placing.findings };
 }
 
 interface Move {
   readonly path: readonly string[];
-  readonly entry: Entry;
+  readonly entry: MapEntry;
 }
 
-class Placing {
-  readonly findings: Finding[] = [];
+class KeyRelocator {
+  readonly findings: SourceFinding[] = [];
   private readonly keys: readonly SchemaKey[] = schemaKeys();
   /** Entries for other parts of the file. They wait until `visit` has seen the whole file. */
   private readonly moves: Move[] = [];
 
-  visit(node: Node, reference: SchemaNode, path: string): Node {
-    const schema = resolve(reference);
-    if (node.kind === 'list') return withItems(node, item => this.visit(item, schema.items ?? {}, `${path}[]`));
+  visit(node: YamlNode, reference: SchemaNode, path: string): YamlNode {
+    const schema = resolveSchemaRef(reference);
+    if (node.kind === 'list') return mapListItems(node, item => this.visit(item, schema.items ?? {}, `${path}[]`));
     if (node.kind === 'scalar' || schema.properties === undefined) return node;
     let placed: MapNode = { ...node, entries: new Map() };
-    const strangers: [string, Entry][] = [];
+    const strangers: [string, MapEntry][] = [];
     for (const [name, entry] of node.entries) {
       const known = schemaOfKey(schema, name);
       if (known === undefined) strangers.push([name, entry]);
-      else placed = put(placed, [name], { ...entry, value: this.visit(entry.value, known, below(path, name)) });
+      else placed = put(placed, [name], { ...entry, value: this.visit(entry.value, known, childKeyPath(path, name)) });
     }
     for (const [name, entry] of strangers) placed = this.place(placed, path, name, entry);
     return placed;
   }
 
-  settle(root: Node): Node {
+  settle(root: YamlNode): YamlNode {
     return root.kind === 'map' ? this.moves.reduce((map, { path, entry }) => put(map, path, entry), root) : root;
   }
 
-  private place(owner: MapNode, path: string, name: string, entry: Entry): MapNode {
+  private place(owner: MapNode, path: string, name: string, entry: MapEntry): MapNode {
     // These keys stay where they are, because the validator explains them.
-    const target = isExplained(path, name) ? undefined : this.targetOf(path, name, entry.value);
+    const target = hasOwnKeyHint(path, name) ? undefined : this.targetOf(path, name, entry.value);
     if (target === undefined) return put(owner, [name], entry);
     if (target.includes(BESIDE)) return this.leaveOut(owner, path, name, entry, target.split(BESIDE)[1] ?? '');
     const inside = path === '' || target.startsWith(`${path}.`);
@@ -141,49 +151,49 @@ class Placing {
     });
     const role = this.roleFor(target, entry);
     const meant =
-      role === undefined ? entry : { ...entry, value: { ...entry.value, value: role, source: role } as Node };
+      role === undefined ? entry : { ...entry, value: { ...entry.value, value: role, source: role } as YamlNode };
     if (inside) return put(owner, steps, meant);
     this.moves.push({ path: steps, entry: meant });
     return owner;
   }
 
   /** Reports an entry that belongs beside its mapping, and goes on without it. */
-  private leaveOut(owner: MapNode, path: string, name: string, entry: Entry, target: string): MapNode {
+  private leaveOut(owner: MapNode, path: string, name: string, entry: MapEntry, target: string): MapNode {
     const [key = '', inner] = target.split('.');
     this.findings.push({
       code: 'E_UNKNOWN_KEY',
       at: entry.key,
       message: `\`${lastOf(path)}\` has no key \`${name}\`.`,
-      hint: `Write \`${key}: { ${inner}: ${written(entry.value, inner)} }\` beside \`${lastOf(path)}\`.`,
+      hint: `Write \`${key}: { ${inner}: ${previewValue(entry.value, inner)} }\` beside \`${lastOf(path)}\`.`,
     });
     return owner;
   }
 
   /** Returns the user's value, or the role of an FE that it means. */
-  private valueFor(target: string, entry: Entry): string {
-    return this.roleFor(target, entry) ?? written(entry.value, lastOf(target));
+  private valueFor(target: string, entry: MapEntry): string {
+    return this.roleFor(target, entry) ?? previewValue(entry.value, lastOf(target));
   }
 
-  private roleFor(target: string, { value }: Entry): string | undefined {
-    const allowed = schemaKey(target)?.values ?? null;
-    return value.kind === 'scalar' && allowed !== null ? roleFrom(value.source) : undefined;
+  private roleFor(target: string, { value }: MapEntry): string | undefined {
+    const allowed = schemaKeyAt(target)?.values ?? null;
+    return value.kind === 'scalar' && allowed !== null ? guessFeRole(value.source) : undefined;
   }
 
   /** Returns the full path of the key that the user probably meant, or undefined if none is likely. */
-  private targetOf(path: string, name: string, value: Node): string | undefined {
+  private targetOf(path: string, name: string, value: YamlNode): string | undefined {
     const plain = name.toLowerCase().replaceAll('-', '_');
-    const names = otherNames[path] ?? {};
+    const names = KEY_SYNONYMS[path] ?? {};
     const other = Object.hasOwn(names, plain) ? names[plain] : undefined;
-    if (other !== undefined) return below(path, other);
+    if (other !== undefined) return childKeyPath(path, other);
     const fitting = this.keys.filter(key => fits(value, key.types) && !key.path.slice(path.length).includes('[]'));
     const here = fitting.filter(({ owner }) => owner === path);
     // Keep the service prefix: `be_heap` is no typo of `fe_heap`, nor `be_memory` of `memory`.
     const [service = ''] = /^(fe|be|cn)_/.exec(plain) ?? [];
-    const near = nearest(
+    const near = nearestMatch(
       plain,
       here.flatMap(key => (key.name.startsWith(service) ? key.name : [])),
     );
-    if (near !== undefined) return below(path, near);
+    if (near !== undefined) return childKeyPath(path, near);
     const same = fitting.filter(key => key.name === plain);
     const inside = same.filter(({ path: full }) => path === '' || full.startsWith(`${path}.`));
     const candidates =
@@ -200,14 +210,14 @@ class Placing {
 const lastOf = (path: string): string => path.replace(/\[\]$/, '').split('.').at(-1) ?? path;
 
 /** Compares only mapping, list and scalar: a scalar of the wrong type is a separate mistake. */
-function fits(value: Node, types: readonly string[]): boolean {
+function fits(value: YamlNode, types: readonly string[]): boolean {
   if (value.kind === 'map') return types.includes('object');
   if (value.kind === 'list') return types.includes('array');
   return types.some(type => type !== 'object' && type !== 'array');
 }
 
 /** Returns the mapping with an entry at a path below it. A value that is already there stays. */
-function put(map: MapNode, [name = '', ...rest]: readonly string[], entry: Entry): MapNode {
+function put(map: MapNode, [name = '', ...rest]: readonly string[], entry: MapEntry): MapNode {
   const there = map.entries.get(name);
   if (rest.length === 0 && there !== undefined) return map;
   if (rest.length === 0) return { ...map, entries: new Map([...map.entries, [name, entry]]) };

@@ -1,21 +1,21 @@
-import { scalarOf, yamlText } from '../forms/yaml-text.ts';
+import { parseScalar, toInlineYaml } from '../forms/yaml-text.ts';
 import { holdsSecret, secretProperties } from '../rules/secret-conf.ts';
-import type { MapNode, Node } from '../source/node.ts';
-import { definitions } from './cluster-yaml.ts';
-import { resolve, type SchemaNode, typesOf } from './keys.ts';
+import type { MapNode, YamlNode } from '../source/node.ts';
+import { schemaDefinitions } from './cluster-yaml.ts';
+import { resolveSchemaRef, type SchemaNode, schemaTypes } from './keys.ts';
 
 /**
  * Returns a value as short YAML on one line. It hides secrets, because messages end up in logs.
  * @param most entries of a mapping or a list that are shown
  */
-export function written(node: Node, key = '', most = 3): string {
+export function previewValue(node: YamlNode, key = '', most = 3): string {
   if (key === 'password') return 'true';
   if (holdsSecret(key, node.kind === 'scalar' ? node.source : '')) return '…';
   if (node.kind === 'scalar') return node.source === '' ? '…' : node.source.slice(0, 60);
   const parts =
     node.kind === 'list'
-      ? node.items.map(item => written(item, '', most))
-      : [...node.entries].map(([name, { value }]) => `${name}: ${written(value, name, most)}`);
+      ? node.items.map(item => previewValue(item, '', most))
+      : [...node.entries].map(([name, { value }]) => `${name}: ${previewValue(value, name, most)}`);
   const some = parts.length > most ? [...parts.slice(0, most), '…'] : parts;
   if (node.kind === 'list') return `[${some.join(', ')}]`;
   return some.length === 0 ? '{}' : `{ ${some.join(', ')} }`;
@@ -27,10 +27,10 @@ export function written(node: Node, key = '', most = 3): string {
  * @param reference the schema of that value
  * @returns the text to write, or undefined
  */
-export function rightForm(node: Node, reference: SchemaNode): string | undefined {
-  const schema = resolve(reference);
-  if (node.kind === 'map') return typesOf(schema).includes('array') ? listOf(node) : undefined;
-  if (node.kind === 'scalar' && schema === definitions.fe) return roleFrom(node.source);
+export function suggestValue(node: YamlNode, reference: SchemaNode): string | undefined {
+  const schema = resolveSchemaRef(reference);
+  if (node.kind === 'map') return schemaTypes(schema).includes('array') ? listOf(node) : undefined;
+  if (node.kind === 'scalar' && schema === schemaDefinitions.fe) return guessFeRole(node.source);
   if (node.kind === 'scalar' && /^\d+( +\d+)+$/.test(node.source)) return withSigns(node.source.split(/ +/), schema);
   const parts = node.kind === 'list' ? node.items : [node];
   const texts = parts.flatMap(part => (part.kind === 'scalar' && part.source !== '' ? [part.source] : []));
@@ -56,7 +56,7 @@ function withSigns(numbers: readonly string[], { 'x-kind': kind }: SchemaNode): 
 function mappingOf(texts: readonly string[]): string | undefined {
   const entries = texts.flatMap(text => {
     const [, name, value = ''] = /^([\w.]+) *= *(.*)$/.exec(text) ?? [];
-    return name === undefined ? [] : [`${name}: ${holdsSecret(name, value) ? '…' : yamlText(scalarOf(value))}`];
+    return name === undefined ? [] : [`${name}: ${holdsSecret(name, value) ? '…' : toInlineYaml(parseScalar(value))}`];
   });
   return entries.length === texts.length ? `{ ${entries.join(', ')} }` : undefined;
 }
@@ -69,21 +69,21 @@ function joined(texts: readonly string[], { 'x-kind': kind }: SchemaNode): strin
 }
 
 /** Finds the role of a machine's FE in words that people use for it, such as `role: be` in an inventory of Ansible. */
-export function roleFrom(text: string): string | undefined {
+export function guessFeRole(text: string): string | undefined {
   if (/^(be|backend|cn|compute)$/i.test(text)) return 'none';
   return /^(yes|1|fe|frontend|leader|master|voter)$/i.test(text) ? 'follower' : undefined;
 }
 
 /** Returns the list that the user meant with a single entry that lacks its dash. */
 const listOf = (node: MapNode): string | undefined =>
-  node.entries.has('address') || node.entries.has('path') ? `[${written(node)}]` : undefined;
+  node.entries.has('address') || node.entries.has('path') ? `[${previewValue(node)}]` : undefined;
 
 /**
  * Splits a server such as `deploy@jump.internal:2222` into the keys to write.
  * @param hostKey name of the key that takes the host
  * @returns undefined if the text does not name a server
  */
-export function serverKeys(text: string, hostKey: string): string | undefined {
+export function suggestServerKeys(text: string, hostKey: string): string | undefined {
   const [, user, plain, bracketed, port] =
     /^(?:ssh:\/\/)?(?:([\w.-]+)@)?(?:([\w.-]+)|\[([\da-f:.]+)\])(?::(\d{1,5}))?\/?$/i.exec(text) ?? [];
   const host = plain ?? bracketed;

@@ -1,64 +1,74 @@
-import { child, integer, items, type MapNode, type Node, text, truth } from '../source/node.ts';
-import { FILE_START, type Placed, type Span } from '../source/span.ts';
-import { type Definitions, resolve, type SchemaNode, typesOf } from './keys.ts';
+import {
+  booleanValue,
+  childNode,
+  integerValue,
+  listItems,
+  type MapNode,
+  textValue,
+  type YamlNode,
+} from '../source/node.ts';
+import { FILE_START, type Located, type Span } from '../source/span.ts';
+import { resolveSchemaRef, type SchemaDefinitions, type SchemaNode, schemaTypes } from './keys.ts';
 
 /**
  * Follows a `$ref` in a type. TypeScript does not see the strings of a JSON file, so a `$ref` must point to the
  * definition that has the name of its key.
  */
-export type Resolved<N, Key> = N extends { readonly $ref: string } ? Definitions[Key & keyof Definitions] : N;
+export type ResolvedSchema<N, Key> = N extends { readonly $ref: string }
+  ? SchemaDefinitions[Key & keyof SchemaDefinitions]
+  : N;
 
-export type Example<N> = N extends { readonly examples: readonly (infer E)[] } ? E : never;
+export type ExampleType<N> = N extends { readonly examples: readonly (infer E)[] } ? E : never;
 
 /** Lines of a mapping whose keys are free, such as `fe_conf`. */
-export type Lines = readonly Line[];
+export type ConfLines = readonly ConfLine[];
 
-export interface Line {
+export interface ConfLine {
   readonly name: string;
   readonly key: Span;
-  readonly value: Node;
+  readonly value: YamlNode;
 }
 
 /** Values of cluster.yaml with their places. A value that is not written, or has the wrong type, is undefined. */
-export type Read<N> = N extends { readonly additionalProperties: object }
-  ? Lines
+export type LocatedValues<N> = N extends { readonly additionalProperties: object }
+  ? ConfLines
   : N extends { readonly properties: infer P }
-    ? { readonly [K in keyof P]: Read<Resolved<P[K], K>> }
+    ? { readonly [K in keyof P]: LocatedValues<ResolvedSchema<P[K], K>> }
     : N extends { readonly items: infer I }
-      ? readonly Read<I>[]
-      : Placed<Example<N>> | undefined;
+      ? readonly LocatedValues<I>[]
+      : Located<ExampleType<N>> | undefined;
 
 /** Values of cluster.yaml without their places. A missing value has the schema's default, or null if there is none. */
-export type Settled<N> = N extends { readonly additionalProperties: object }
+export type ValuesWithDefaults<N> = N extends { readonly additionalProperties: object }
   ? Readonly<Record<string, string>>
   : N extends { readonly properties: infer P }
-    ? { readonly [K in keyof P]: Settled<Resolved<P[K], K>> }
+    ? { readonly [K in keyof P]: ValuesWithDefaults<ResolvedSchema<P[K], K>> }
     : N extends { readonly items: infer I }
-      ? readonly Settled<I>[]
+      ? readonly ValuesWithDefaults<I>[]
       : N extends { readonly default: unknown }
-        ? Example<N>
-        : Example<N> | null;
+        ? ExampleType<N>
+        : ExampleType<N> | null;
 
-export type Nodes = readonly (Node | undefined)[];
+export type NodeLayers = readonly (YamlNode | undefined)[];
 
-export const first = (nodes: Nodes): Node | undefined => nodes.find(node => node !== undefined);
+export const firstWrittenNode = (nodes: NodeLayers): YamlNode | undefined => nodes.find(node => node !== undefined);
 
 /**
  * Reads the values that a schema describes.
  * @param nodes the mappings to read, by priority: for example a host, then `defaults`
  */
-export function read<N extends SchemaNode>(schema: N, nodes: Nodes): Read<N> {
-  return readNode(schema, nodes) as Read<N>;
+export function readSettings<N extends SchemaNode>(schema: N, nodes: NodeLayers): LocatedValues<N> {
+  return readNode(schema, nodes) as LocatedValues<N>;
 }
 
 /** The cache key for a value that the file does not have. */
-const NOWHERE = {};
+const NOT_WRITTEN = {};
 /** Caches by node, because thousands of machines can inherit the same node from `defaults`. */
-const readBefore = new WeakMap<object, Map<SchemaNode, unknown>>();
-const settledBefore = new WeakMap<object, Map<SchemaNode, unknown>>();
+const readCache = new WeakMap<object, Map<SchemaNode, unknown>>();
+const defaultsCache = new WeakMap<object, Map<SchemaNode, unknown>>();
 
 /** Returns the cached result for this object and schema, and calls `find` if there is none. */
-function once<T>(before: WeakMap<object, Map<SchemaNode, T>>, of: object, schema: SchemaNode, find: () => T): T {
+function memoize<T>(before: WeakMap<object, Map<SchemaNode, T>>, of: object, schema: SchemaNode, find: () => T): T {
   let found = before.get(of);
   if (found === undefined) {
     found = new Map<SchemaNode, T>();
@@ -68,33 +78,33 @@ function once<T>(before: WeakMap<object, Map<SchemaNode, T>>, of: object, schema
   return found.get(schema) as T;
 }
 
-function readNode(reference: SchemaNode, nodes: Nodes): unknown {
+function readNode(reference: SchemaNode, nodes: NodeLayers): unknown {
   const written = nodes.filter(node => node !== undefined);
   if (written.length > 1) return readWritten(reference, written);
-  return once(readBefore, written[0] ?? NOWHERE, reference, () => readWritten(reference, written));
+  return memoize(readCache, written[0] ?? NOT_WRITTEN, reference, () => readWritten(reference, written));
 }
 
-function readWritten(reference: SchemaNode, nodes: Nodes): unknown {
-  const { properties, required, items: item, ...schema } = resolve(reference);
+function readWritten(reference: SchemaNode, nodes: NodeLayers): unknown {
+  const { properties, required, items: item, ...schema } = resolveSchemaRef(reference);
   if (properties !== undefined) {
     // A mapping with a required key is not merged: a host's own bastion must not inherit the user of the one in
     // `defaults`.
-    const own = required === undefined ? nodes : [first(nodes)];
-    return mapped(properties, (inner, key) =>
+    const own = required === undefined ? nodes : [firstWrittenNode(nodes)];
+    return mapProperties(properties, (inner, key) =>
       readNode(
         inner,
-        own.map(node => child(node, key)),
+        own.map(node => childNode(node, key)),
       ),
     );
   }
-  const node = first(nodes);
-  if (item !== undefined) return items(node).map(entry => readNode(item, [entry]));
-  const types = typesOf(schema);
-  if (types.includes('object')) return linesOf(nodes);
+  const node = firstWrittenNode(nodes);
+  if (item !== undefined) return listItems(node).map(entry => readNode(item, [entry]));
+  const types = schemaTypes(schema);
+  if (types.includes('object')) return confLinesOf(nodes);
   return (
-    (types.includes('string') ? (schema.pattern === FOLDER ? folder(node) : text(node)) : undefined) ??
-    (types.includes('boolean') ? truth(node) : undefined) ??
-    (types.includes('integer') ? integer(node) : undefined) ??
+    (types.includes('string') ? (schema.pattern === FOLDER ? folder(node) : textValue(node)) : undefined) ??
+    (types.includes('boolean') ? booleanValue(node) : undefined) ??
+    (types.includes('integer') ? integerValue(node) : undefined) ??
     (types.includes('number') && node?.kind === 'scalar' && typeof node.value === 'number'
       ? { value: node.value, at: node.at }
       : undefined)
@@ -105,49 +115,53 @@ function readWritten(reference: SchemaNode, nodes: Nodes): unknown {
 const FOLDER = '^/[A-Za-z0-9_.@+/-]*$';
 
 /** Reads a folder without doubled or trailing slashes. */
-function folder(node: Node | undefined): Placed<string> | undefined {
-  const written = text(node);
+function folder(node: YamlNode | undefined): Located<string> | undefined {
+  const written = textValue(node);
   return written && { ...written, value: written.value.replace(/\/{2,}/g, '/').replace(/(.)\/$/, '$1') };
 }
 
 /** Merges mappings. For each key, the first mapping that has it wins. */
-export const merged = (nodes: Nodes): MapNode => ({
+export const mergeMappings = (nodes: NodeLayers): MapNode => ({
   kind: 'map',
   at: FILE_START,
   entries: new Map(nodes.toReversed().flatMap(node => (node?.kind === 'map' ? [...node.entries] : []))),
 });
 
-export const linesOf = (nodes: Nodes): Lines =>
-  [...merged(nodes).entries].map(([name, { key, value }]) => ({ name, key, value }));
+export const confLinesOf = (nodes: NodeLayers): ConfLines =>
+  [...mergeMappings(nodes).entries].map(([name, { key, value }]) => ({ name, key, value }));
 
 /** Returns a value as StarRocks gets it; '' for a list or a mapping. A number keeps the digits that the user wrote. */
-export const valueText = (value: Node): string =>
+export const confValueText = (value: YamlNode): string =>
   value.kind !== 'scalar' ? '' : typeof value.value === 'number' ? value.source : String(value.value);
 
-export const linesText = (lines: Lines): Record<string, string> =>
-  Object.fromEntries(lines.map(({ name, value }) => [name, valueText(value)]));
+export const confLinesAsRecord = (lines: ConfLines): Record<string, string> =>
+  Object.fromEntries(lines.map(({ name, value }) => [name, confValueText(value)]));
 
 /** Drops the places of the values, and fills in the schema's defaults. */
-export function settle<N extends SchemaNode>(schema: N, values: Read<N>): Settled<N> {
-  return settleOwn(schema, values) as Settled<N>;
+export function applyDefaults<N extends SchemaNode>(schema: N, values: LocatedValues<N>): ValuesWithDefaults<N> {
+  return applyDefaultsUncached(schema, values) as ValuesWithDefaults<N>;
 }
 
-function settleNode(reference: SchemaNode, values: unknown): unknown {
-  if (typeof values !== 'object' || values === null) return settleOwn(reference, values);
-  return once(settledBefore, values, reference, () => settleOwn(reference, values));
+function applyDefaultsCached(reference: SchemaNode, values: unknown): unknown {
+  if (typeof values !== 'object' || values === null) return applyDefaultsUncached(reference, values);
+  return memoize(defaultsCache, values, reference, () => applyDefaultsUncached(reference, values));
 }
 
-function settleOwn(reference: SchemaNode, values: unknown): unknown {
-  const { properties, items: item, default: standard = null } = resolve(reference);
+function applyDefaultsUncached(reference: SchemaNode, values: unknown): unknown {
+  const { properties, items: item, default: standard = null } = resolveSchemaRef(reference);
   if (properties !== undefined) {
     const read = values as Record<string, unknown>;
-    return mapped(properties, (inner, key) => settleNode(inner, read[key]));
+    return mapProperties(properties, (inner, key) => applyDefaultsCached(inner, read[key]));
   }
-  if (Array.isArray(values)) return item === undefined ? linesText(values) : values.map(one => settleNode(item, one));
-  return (values as Placed<unknown> | undefined)?.value ?? standard;
+  if (Array.isArray(values))
+    return item === undefined ? confLinesAsRecord(values) : values.map(one => applyDefaultsCached(item, one));
+  return (values as Located<unknown> | undefined)?.value ?? standard;
 }
 
-function mapped(of: Readonly<Record<string, SchemaNode>>, value: (inner: SchemaNode, key: string) => unknown): object {
+function mapProperties(
+  of: Readonly<Record<string, SchemaNode>>,
+  value: (inner: SchemaNode, key: string) => unknown,
+): object {
   const values: Record<string, unknown> = {};
   for (const key in of) values[key] = value(of[key] as SchemaNode, key);
   // V8 keeps an object that has grown key by key as a hash table, and reads a copy of it much faster.

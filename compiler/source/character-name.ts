@@ -48,19 +48,19 @@ const lookAlikes: readonly (readonly [what: string, characters: string, meant: s
   ['a Greek letter', 'αινορυΑΒΕΖΗΙΚΜΝΟΡΤΥΧ', 'aivopuABEZHIKMNOPTYX'],
 ];
 
-export const withoutWidth = /[\u00ad\u200b-\u200f\u2060\ufeff]/g;
+export const ZERO_WIDTH_CHARACTERS = /[\u00ad\u200b-\u200f\u2060\ufeff]/g;
 
 /** Replaces typographic dashes, quotes, blanks and full-width forms in a text that must be ASCII, such as a key. */
-export const asAscii = (text: string): string =>
+export const normalizeToAscii = (text: string): string =>
   text
-    .replaceAll(withoutWidth, '')
+    .replaceAll(ZERO_WIDTH_CHARACTERS, '')
     .replaceAll(/[\p{Pd}−]/gu, '-')
     .replaceAll(/[“”„‟″]/g, '"')
     .replaceAll(/[‘’‚‛′]/g, "'")
     .replaceAll(/\p{Zs}/gu, ' ')
     .replaceAll(/[！-～]/g, wide => wide.normalize('NFKC'));
 
-export function nameCharacter(character: string): CharacterName {
+export function describeCharacter(character: string): CharacterName {
   const code = `U+${(character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')}`;
   const named = (what: string, meant: string): CharacterName => ({ name: `${what} (${code})`, meant });
   const blank = blanks[character] ?? (/\p{Zs}/u.test(character) ? 'a typographic space' : undefined);

@@ -1,10 +1,10 @@
-import type { Finding } from '../diagnostics/finding.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
 import { FILE_START } from './span.ts';
 
-const largest = 1024 * 1024;
+const MAX_FILE_BYTES = 1024 * 1024;
 
 /** Encodings that the first bytes reveal, by a byte order mark or by the zero byte beside an ASCII letter. */
-const marked: readonly (readonly [name: string, RegExp])[] = [
+const UTF_16_SIGNATURES: readonly (readonly [name: string, RegExp])[] = [
   ['utf-16le', /^(\u00ff\u00fe|[^\0]\0[^\0]\0)/],
   ['utf-16be', /^(\u00fe\u00ff|\0[^\0]\0[^\0])/],
 ];
@@ -13,8 +13,8 @@ const marked: readonly (readonly [name: string, RegExp])[] = [
  * Decodes cluster.yaml, and reports a file that is too large or in another encoding than UTF-8.
  * @returns the text without its byte order mark; '' if the file is too large
  */
-export function decode(input: string | Uint8Array): { text: string; findings: Finding[] } {
-  if (input.length > largest) return { text: '', findings: [tooLarge(input.length)] };
+export function decodeClusterFile(input: string | Uint8Array): { text: string; findings: SourceFinding[] } {
+  if (input.length > MAX_FILE_BYTES) return { text: '', findings: [tooLarge(input.length)] };
   const text = decodeText(input);
   if (typeof input === 'string') return { text, findings: [] };
   if (encodingOf(input) !== 'utf-8') return { text, findings: [wideEncoding] };
@@ -35,7 +35,7 @@ export function decodeText(input: string | Uint8Array): string {
 /** Returns the name of the encoding, for a `TextDecoder`. */
 export function encodingOf(bytes: Uint8Array): string {
   const start = String.fromCharCode(...bytes.subarray(0, 4));
-  return marked.find(([, first]) => first.test(start))?.[0] ?? 'utf-8';
+  return UTF_16_SIGNATURES.find(([, first]) => first.test(start))?.[0] ?? 'utf-8';
 }
 
 /** Returns the offset of the first byte that is not UTF-8, or undefined. */
@@ -49,7 +49,7 @@ function firstBadByte(bytes: Uint8Array, text: string): number | undefined {
   }
 }
 
-function tooLarge(size: number): Finding {
+function tooLarge(size: number): SourceFinding {
   return {
     code: 'E_FILE_SIZE',
     at: FILE_START,
@@ -58,14 +58,14 @@ function tooLarge(size: number): Finding {
   };
 }
 
-const wideEncoding: Finding = {
+const wideEncoding: SourceFinding = {
   code: 'W_FILE_ENCODING',
   at: FILE_START,
   message: 'The file is saved as UTF-16, and git and GitHub cannot show changes of such a file.',
   hint: 'Save it as UTF-8; in PowerShell, write it with `Set-Content -Encoding utf8`.',
 };
 
-function notUtf8(text: string, byte: number): Finding {
+function notUtf8(text: string, byte: number): SourceFinding {
   const start = Math.max(text.indexOf('\ufffd'), 0);
   return {
     code: 'E_FILE_ENCODING',

@@ -1,25 +1,25 @@
-import type { Finding } from '../diagnostics/finding.ts';
-import { tokensOf } from './tokens.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import { yamlTokens } from './tokens.ts';
 
-const deepest = 32;
-const widestIndent = 128;
+const MAX_DEPTH = 32;
+const MAX_INDENT = 128;
 
 /**
  * Refuses nesting that no cluster.yaml needs, because a file of a million brackets would exhaust the parser's stack.
  */
-export function excessiveDepth(text: string): Finding[] {
+export function checkNestingDepth(text: string): SourceFinding[] {
   let lineStart = true;
   let flow = 0;
   let block = 0;
   /** The indentation of the current line; 0 after its first token. */
   let indent = 0;
-  for (const { token, offset } of tokensOf(text)) {
+  for (const { token, offset } of yamlTokens(text)) {
     if (token === '[' || token === '{') flow += 1;
     else if (token === ']' || token === '}') flow = Math.max(flow - 1, 0);
     else if (token === '-' || token === '?') block += 1;
     // Wide indentation is harmless before a comment or a line end: terminals pad their lines.
     const isBlank = /^( +|#.*|\r?\n)$/.test(token);
-    if (flow + block > deepest || (indent > widestIndent && !isBlank)) return [tooDeep(offset - indent)];
+    if (flow + block > MAX_DEPTH || (indent > MAX_INDENT && !isBlank)) return [tooDeep(offset - indent)];
     indent = lineStart && /^ +$/.test(token) ? token.length : 0;
     lineStart = token === '\n' || token === '\r\n';
     if (lineStart) block = 0;
@@ -27,7 +27,7 @@ export function excessiveDepth(text: string): Finding[] {
   return [];
 }
 
-function tooDeep(offset: number): Finding {
+function tooDeep(offset: number): SourceFinding {
   return {
     code: 'E_YAML_DEPTH',
     at: { start: offset, end: offset + 1 },

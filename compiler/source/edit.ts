@@ -3,14 +3,14 @@ import type { Span } from './span.ts';
 /**
  * Replaces the characters from `from` to `to` (exclusive) with `text`. It is an insertion if both offsets are equal.
  */
-export interface Edit {
+export interface TextEdit {
   readonly from: number;
   readonly to: number;
   readonly text: string;
 }
 
 /** Returns the text with all edits. Several insertions at one place keep their order. */
-export function edited(text: string, edits: readonly Edit[]): string {
+export function applyEdits(text: string, edits: readonly TextEdit[]): string {
   const parts: string[] = [];
   let at = 0;
   for (const { from, to, text: inserted } of edits.toSorted((a, b) => a.from - b.from)) {
@@ -21,13 +21,13 @@ export function edited(text: string, edits: readonly Edit[]): string {
 }
 
 /** Returns the edit with `moved` applied to its offsets. */
-export function editAt({ from, to, text }: Edit, moved: (at: Span) => Span): Edit {
+export function relocateEdit({ from, to, text }: TextEdit, moved: (at: Span) => Span): TextEdit {
   const { start, end } = moved({ start: from, end: to });
   return { from: start, to: end, text };
 }
 
 /** Merges two lists of edits in the order of the text, and drops each of `edits` that begins inside one of `larger`. */
-export const overlaid = (edits: readonly Edit[], larger: readonly Edit[]): Edit[] =>
+export const overlayEdits = (edits: readonly TextEdit[], larger: readonly TextEdit[]): TextEdit[] =>
   [...larger, ...edits.filter(one => !larger.some(({ from, to }) => from <= one.from && one.from < to))].toSorted(
     (a, b) => a.from - b.from,
   );

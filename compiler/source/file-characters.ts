@@ -1,8 +1,8 @@
 import { isMap, isScalar, parseDocument, visit } from 'yaml';
-import type { Finding } from '../diagnostics/finding.ts';
-import { type CharacterName, nameCharacter } from './character-name.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import { type CharacterName, describeCharacter } from './character-name.ts';
 import type { Span } from './span.ts';
-import { tokensOf } from './tokens.ts';
+import { yamlTokens } from './tokens.ts';
 
 // Bidirectional overrides, even in a comment, show a reviewer another text than the compiler reads. Other control
 // characters would end up in env and conf files. YAML allows tabs, line feeds, and `\r` before a line feed.
@@ -12,20 +12,20 @@ const forbidden = /(?![\t\n\r])\p{Cc}|\r(?!\n)|[\u2028\u2029\u202a-\u202e\u2066-
 const foreign = /[^\t-\r -~]/gu;
 
 /** Keys whose entries embed files for other programs. */
-export const FILE_KEYS: readonly string[] = ['fe_files', 'be_files', 'alertmanager_files'];
+export const EMBEDDED_FILE_KEYS: readonly string[] = ['fe_files', 'be_files', 'alertmanager_files'];
 
 /**
  * Finds characters that cluster.yaml may not contain. Comments, names of anchors, and the text of files may be in any
  * language.
  */
-export function checkCharacters(text: string): Finding[] {
+export function checkFileCharacters(text: string): SourceFinding[] {
   const anywhere = matches(text, forbidden, 0);
-  const found = anywhere.length > 0 ? anywhere : untilError(text, foreignCharacters(text));
+  const found = anywhere.length > 0 ? anywhere : untilError(text, findNonAsciiCharacters(text));
   // Name all characters of a kind like the first one, because equal messages are merged later.
   const kinds = new Map<string, CharacterName>();
-  const variables = anywhere.length > 0 || found.length === 0 ? [] : variableTexts(text);
+  const variables = anywhere.length > 0 || found.length === 0 ? [] : envValueSpans(text);
   return found.map(({ character, at }) => {
-    const name = nameCharacter(character);
+    const name = describeCharacter(character);
     if (name.meant !== '' && variables.some(({ start, end }) => start <= at.start && at.start < end))
       return inVariable(character, name, at);
     const kind = /^\w/.test(name.meant) ? 'letters' : name.meant || name.name;
@@ -36,7 +36,7 @@ export function checkCharacters(text: string): Finding[] {
 }
 
 /** A character outside printable ASCII, and its place. */
-export interface ForeignCharacter {
+export interface NonAsciiCharacter {
   readonly character: string;
   readonly at: Span;
   /** True inside `"` or `'` quotes. */
@@ -44,7 +44,7 @@ export interface ForeignCharacter {
 }
 
 /** Returns the non-ASCII characters outside comments and embedded files, in the order of the file. */
-export function foreignCharacters(text: string): ForeignCharacter[] {
+export function findNonAsciiCharacters(text: string): NonAsciiCharacter[] {
   // Most files have none at all.
   const outside = text.search(foreign) < 0 ? [] : outsideOfComments(text);
   return outside.length === 0 ? [] : outsideOfFiles(text, outside);
@@ -54,13 +54,13 @@ export function foreignCharacters(text: string): ForeignCharacter[] {
  * Drops the characters below the first syntax error, where embedded files cannot be recognised. The parser reports that
  * error first.
  */
-function untilError(text: string, found: readonly ForeignCharacter[]): readonly ForeignCharacter[] {
+function untilError(text: string, found: readonly NonAsciiCharacter[]): readonly NonAsciiCharacter[] {
   const [error] = found.length === 0 ? [] : parseDocument(text, { uniqueKeys: false, prettyErrors: false }).errors;
   const lineEnd = error === undefined ? -1 : text.indexOf('\n', error.pos[0]);
   return lineEnd < 0 ? found : found.filter(({ at }) => at.start < lineEnd);
 }
 
-function matches(text: string, wanted: RegExp, offset: number): ForeignCharacter[] {
+function matches(text: string, wanted: RegExp, offset: number): NonAsciiCharacter[] {
   return [...text.matchAll(wanted)].map(match => {
     const start = offset + match.index;
     return { character: match[0], at: { start, end: start + match[0].length } };
@@ -68,8 +68,8 @@ function matches(text: string, wanted: RegExp, offset: number): ForeignCharacter
 }
 
 /** @param found in the order of the file */
-function outsideOfFiles(text: string, found: readonly ForeignCharacter[]): ForeignCharacter[] {
-  const free = fileTexts(text);
+function outsideOfFiles(text: string, found: readonly NonAsciiCharacter[]): NonAsciiCharacter[] {
+  const free = embeddedFileSpans(text);
   let next = 0;
   return found.filter(({ at }) => {
     while ((free[next]?.end ?? Number.POSITIVE_INFINITY) <= at.start) next += 1;
@@ -78,10 +78,10 @@ function outsideOfFiles(text: string, found: readonly ForeignCharacter[]): Forei
 }
 
 /** Returns the spans of all embedded files, in the order of the file. */
-export const fileTexts = (text: string): Span[] => valuesBelow(FILE_KEYS, text);
+export const embeddedFileSpans = (text: string): Span[] => valuesBelow(EMBEDDED_FILE_KEYS, text);
 
 /** Returns the spans of all values under `fe_env` and `be_env`, without their quotes. */
-export const variableTexts = (text: string): Span[] =>
+export const envValueSpans = (text: string): Span[] =>
   valuesBelow(['fe_env', 'be_env'], text).map(({ start, end }) =>
     /["']/.test(text.charAt(start)) ? { start: start + 1, end: end - 1 } : { start, end },
   );
@@ -101,9 +101,9 @@ function valuesBelow(keys: readonly string[], text: string): Span[] {
   return found;
 }
 
-function outsideOfComments(text: string): ForeignCharacter[] {
-  const found: ForeignCharacter[] = [];
-  for (const { token, offset, inScalar } of tokensOf(text)) {
+function outsideOfComments(text: string): NonAsciiCharacter[] {
+  const found: NonAsciiCharacter[] = [];
+  for (const { token, offset, inScalar } of yamlTokens(text)) {
     // If the closing quote is missing, it is probably one of the look-alikes, so the token does not count as quoted.
     const isQuoted = /^(["']).*\1$/s.test(token);
     if (inScalar || !/^[#&*]/.test(token))
@@ -116,7 +116,7 @@ function outsideOfComments(text: string): ForeignCharacter[] {
 const typed = (meant: string): string =>
   meant === ' ' ? 'an ordinary blank' : `\`${meant}\`${meant === ':' ? ' and a blank' : ''}`;
 
-const refuse = ({ name, meant }: CharacterName, at: Span): Finding => ({
+const refuse = ({ name, meant }: CharacterName, at: Span): SourceFinding => ({
   code: 'E_FILE_CHARACTER',
   at,
   message: `This is ${name}, which cluster.yaml may not contain here.`,
@@ -124,7 +124,7 @@ const refuse = ({ name, meant }: CharacterName, at: Span): Finding => ({
 });
 
 /** The program that reads the variable may need this very character or its look-alike, so the user must choose. */
-const inVariable = (character: string, name: CharacterName, at: Span): Finding => ({
+const inVariable = (character: string, name: CharacterName, at: Span): SourceFinding => ({
   ...refuse(name, at),
   hint: `Type ${typed(name.meant)} in its place. To keep it, write \`${escaped(character)}\` between double quotes.`,
 });

@@ -1,5 +1,5 @@
 import { parseDocument } from 'yaml';
-import type { Finding } from '../diagnostics/finding.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
 import { holdsSecret } from '../rules/secret-conf.ts';
 
 /** A line of block YAML. Several things can begin on it: in `  - address: 192.168.1.10`, an entry and a mapping. */
@@ -17,7 +17,7 @@ interface Line {
  * @param offset the place where the parser gave up; the mistake is in that line or in the next
  * @returns undefined if neither line has a known mistake
  */
-export function lineSlip(text: string, offset: number): Finding | undefined {
+export function findLineMistake(text: string, offset: number): SourceFinding | undefined {
   const lines = blockLines(text);
   const at = lines.findLastIndex(line => line.start <= offset);
   if (at < 0 || inBrackets(lines.slice(0, at))) return undefined;
@@ -25,12 +25,12 @@ export function lineSlip(text: string, offset: number): Finding | undefined {
     const line = lines[index];
     if (line === undefined) continue;
     const slip = wrongForm(line) ?? wrongColumn(line, lines.slice(0, index), text);
-    if (slip !== undefined) return findingAt(slip[2] ?? line, slip);
+    if (slip !== undefined) return mistakeFinding(slip[2] ?? line, slip);
   }
   return undefined;
 }
 
-const findingAt = (line: Line, [message, hint]: NonNullable<Slip>): Finding => ({
+const mistakeFinding = (line: Line, [message, hint]: NonNullable<LineMistake>): SourceFinding => ({
   code: 'E_YAML_SYNTAX',
   at: {
     start: line.start + (line.columns[0] ?? 0),
@@ -41,27 +41,27 @@ const findingAt = (line: Line, [message, hint]: NonNullable<Slip>): Finding => (
 });
 
 /** Longer texts would take too long to parse for each error. */
-const longestTried = 100_000;
+const MAX_REPARSED_LENGTH = 100_000;
 
 /**
  * Checks whether the sibling above is the misindented line. Then the lines after it are right, and the hint must not
  * tell the user to move them all.
  */
-function wrongSibling(line: Line, beside: { sibling: Line; column: number }, text: string): Slip {
+function wrongSibling(line: Line, beside: { sibling: Line; column: number }, text: string): LineMistake {
   const { sibling, column: nearest } = beside;
   const form = wrongForm(sibling);
   if (form !== undefined) return [form[0], form[1], sibling];
   const [column = 0] = line.columns;
   const [begin = 0] = sibling.columns;
   const right = begin + column - nearest;
-  if (right < 0 || text.length > longestTried) return undefined;
+  if (right < 0 || text.length > MAX_REPARSED_LENGTH) return undefined;
   const moved = (one: Line, to: number): number =>
     firstError(text.slice(0, one.start) + ' '.repeat(to) + text.slice(one.start + (one.columns[0] ?? 0)));
   if (moved(sibling, right) <= moved(line, nearest)) return undefined;
   const dash = sibling.columns.length > 1 ? '- ' : '';
   return [
     `This line begins in column ${begin + 1}, but should begin in column ${right + 1}.`,
-    `Write \`${dash}${shown(sibling.content)}\` in column ${right + 1}: \`${shown(line.content)}\` belongs beside it.`,
+    `Write \`${dash}${withSecretHidden(sibling.content)}\` in column ${right + 1}: \`${withSecretHidden(line.content)}\` belongs beside it.`,
     sibling,
   ];
 }
@@ -71,14 +71,14 @@ const firstError = (text: string): number =>
   parseDocument(text, { prettyErrors: false, uniqueKeys: false }).errors[0]?.pos[0] ?? Number.POSITIVE_INFINITY;
 
 /** Finds the line above with which a line was probably meant to align, and the column for both. */
-function besideWhich(line: Line, above: readonly Line[]): { sibling: Line | undefined; column: number } {
+function intendedSibling(line: Line, above: readonly Line[]): { sibling: Line | undefined; column: number } {
   const [column = 0] = line.columns;
   const [nearest = 0] = openColumns(above).toSorted((a, b) => Math.abs(a - column) - Math.abs(b - column) || b - a);
   return { sibling: above.findLast(({ columns }) => columns.includes(nearest)) ?? above.at(-1), column: nearest };
 }
 
 /** `at` is another line if the mistake is there. */
-type Slip = readonly [message: string, hint: string, at?: Line] | undefined;
+type LineMistake = readonly [message: string, hint: string, at?: Line] | undefined;
 
 /** Returns the lines that have content, in the order of the file. */
 function blockLines(text: string): Line[] {
@@ -101,7 +101,7 @@ function inBrackets(lines: readonly Line[]): boolean {
   return all.split(/[[{]/).length > all.split(/[\]}]/).length;
 }
 
-function wrongForm({ content }: Line): Slip {
+function wrongForm({ content }: Line): LineMistake {
   if (/^(;|\/\/)/.test(content)) return ['A comment begins with `#`.', 'Write `#` at the beginning of this line.'];
   const [, mark, entry] = /^([-*•+])\s*(\w.*)$/.exec(content) ?? [];
   if (mark === '-') return ['A blank is missing after the dash.', `Write \`- ${entry}\`.`];
@@ -114,10 +114,10 @@ function wrongForm({ content }: Line): Slip {
   if (outer === 'location: ' && inner !== undefined && !inner.includes(', '))
     return ['A location has no blank after its colon.', `Write \`location: ${inner.replace(': ', ':')}\`.`];
   if (inner !== undefined && (outer !== '' || inner.includes(', ')))
-    return ['Several keys on one line need braces.', `Write \`${shown(`${outer}{ ${inner} }`)}\`.`];
+    return ['Several keys on one line need braces.', `Write \`${withSecretHidden(`${outer}{ ${inner} }`)}\`.`];
   const [, key, sign = '', value = ''] = /^(\w+)(:|\s*=\s*|\s+|$)(.*)$/.exec(content) ?? [];
   if (key === undefined || (sign === ':' && /^(\s|$)/.test(value))) return undefined;
-  const right = `Write \`${shown(`${key}: ${value}`)}\`.`;
+  const right = `Write \`${withSecretHidden(`${key}: ${value}`)}\`.`;
   if (sign === ':') return ['A blank is missing after the colon.', right];
   if (sign.includes('=')) return ['A colon separates a key from its value, not `=`.', right];
   if (sign !== '' && !value.startsWith(':')) return [`A colon is missing after \`${key}\`.`, right];
@@ -125,18 +125,18 @@ function wrongForm({ content }: Line): Slip {
 }
 
 /** @param above all lines before this one */
-function wrongColumn(line: Line, above: readonly Line[], text: string): Slip {
+function wrongColumn(line: Line, above: readonly Line[], text: string): LineMistake {
   const [column = 0] = line.columns;
   const previous = above.at(-1);
-  if (previous === undefined || (opens(previous) && column > (previous.columns.at(-1) ?? 0))) return undefined;
+  if (previous === undefined || (opensBlock(previous) && column > (previous.columns.at(-1) ?? 0))) return undefined;
   const open = openColumns(above);
-  const { sibling = previous, column: nearest } = besideWhich(line, above);
+  const { sibling = previous, column: nearest } = intendedSibling(line, above);
   const slip = keyBelowValue(line, previous) ?? wrongDash(line, above, { sibling, column: nearest });
   if (slip !== undefined || open.includes(column)) return slip;
   const other = wrongSibling(line, { sibling, column: nearest }, text);
   if (other !== undefined) return other;
   const written = ({ columns, content }: Line, at: number): string =>
-    `\`${at === columns.at(-1) ? '' : '- '}${shown(content)}\``;
+    `\`${at === columns.at(-1) ? '' : '- '}${withSecretHidden(content)}\``;
   return [
     `This line begins in column ${column + 1}, but should begin in column ${nearest + 1}.`,
     `Write ${written(line, column)} in column ${nearest + 1}, directly below ${written(sibling, nearest)}.`,
@@ -148,7 +148,7 @@ export const keyOfShortEntry = (text: string): string | undefined =>
   /^\d+(\.\d+){3}$/.test(text) ? 'address' : /^\/\S*$/.test(text) ? 'path' : undefined;
 
 /** A short entry such as `- 192.168.1.11` or `- /disk1` has no room for further keys. */
-function keyBelowValue(line: Line, { columns, content }: Line): Slip {
+function keyBelowValue(line: Line, { columns, content }: Line): LineMistake {
   const [dash = 0] = columns;
   const key = keyOfShortEntry(content);
   const isBelow = line.columns.length === 1 && (line.columns[0] ?? 0) > dash && isKey.test(line.content);
@@ -160,21 +160,21 @@ function keyBelowValue(line: Line, { columns, content }: Line): Slip {
 }
 
 /** @param beside the line above with which this one should align, and the column for both */
-function wrongDash(line: Line, above: readonly Line[], beside: { sibling: Line; column: number }): Slip {
+function wrongDash(line: Line, above: readonly Line[], beside: { sibling: Line; column: number }): LineMistake {
   const dashed = line.columns.length > 1;
   if (!dashed && !isKey.test(line.content)) {
     const entry = above.findLast(({ columns }) => columns.length > 1)?.columns[0] ?? beside.column;
     return [
       'An entry of a list begins with a dash, but this line has none.',
-      `Write \`- ${shown(line.content)}\` in column ${entry + 1}.`,
+      `Write \`- ${withSecretHidden(line.content)}\` in column ${entry + 1}.`,
     ];
   }
   // A list may begin in the column of its key, and the next key may follow it there.
   const key = above.findLast(({ columns }) => columns.at(-1) === beside.column);
   const besideEntry = beside.column !== beside.sibling.columns.at(-1);
-  if (dashed === besideEntry || (key !== undefined && opens(key))) return undefined;
+  if (dashed === besideEntry || (key !== undefined && opensBlock(key))) return undefined;
   return [
-    `This line begins with${dashed ? '' : 'out'} a dash, and \`${shown(beside.sibling.content)}\` above it with${dashed ? 'out' : ''} one.`,
+    `This line begins with${dashed ? '' : 'out'} a dash, and \`${withSecretHidden(beside.sibling.content)}\` above it with${dashed ? 'out' : ''} one.`,
     'Write a dash before each entry of a list, and none before the other keys of an entry or of a mapping.',
   ];
 }
@@ -182,10 +182,10 @@ function wrongDash(line: Line, above: readonly Line[], beside: { sibling: Line; 
 const isKey = /^("[^"]*"|'[^']*'|[^\s:]+):(\s|$)/;
 
 /** True if a mapping or a list begins below this line. */
-const opens = ({ content }: Line): boolean => content.endsWith(':');
+const opensBlock = ({ content }: Line): boolean => content.endsWith(':');
 
 /** Hides a secret, because messages end up in logs. The colon after its name may be missing. */
-function shown(content: string): string {
+function withSecretHidden(content: string): string {
   for (const { 0: key, 1: name = '', index } of content.matchAll(/([\w.-]*\w)["':=\s]+/g)) {
     const value = content.slice(index + key.length);
     if (!/^(true|false)?$/.test(value) && holdsSecret(name, value)) return `${content.slice(0, index + key.length)}…`;

@@ -1,27 +1,27 @@
 import { type Document, isAlias, isMap, isScalar, isSeq, type ParsedNode, parseAllDocuments, type YAMLMap } from 'yaml';
-import type { Finding } from '../diagnostics/finding.ts';
-import { excessiveDepth } from './depth.ts';
-import { checkCharacters } from './file-characters.ts';
-import { lineSlip } from './line-slip.ts';
-import type { Entry, Node } from './node.ts';
-import { checkPasted } from './pasted.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
+import { checkNestingDepth } from './depth.ts';
+import { checkFileCharacters } from './file-characters.ts';
+import { findLineMistake } from './line-slip.ts';
+import type { MapEntry, YamlNode } from './node.ts';
+import { checkPasteArtifacts } from './pasted.ts';
 import * as refusal from './refusal.ts';
 import { FILE_START, type Span } from './span.ts';
 
 // An alias counts as many nodes as its value has. The limit allows 10,000 hosts that share a long entry, and stops the
 // billions of nodes that a few nested anchors can make.
-const mostNodes = 1_000_000;
+const MAX_NODES = 1_000_000;
 
-const mostErrors = 20;
+const MAX_SYNTAX_ERRORS = 20;
 
 /**
  * Parses cluster.yaml: one YAML 1.2 document with unique keys, without tags, and with a limit for aliases.
  * @param text decoded, without byte order mark
  * @returns the root, or null and the findings that say why
  */
-export function parse(text: string): { root: Node | null; findings: Finding[] } {
+export function parseClusterYaml(text: string): { root: YamlNode | null; findings: SourceFinding[] } {
   // After one of these mistakes, the parser would only report its consequences.
-  for (const check of [checkPasted, checkCharacters, excessiveDepth]) {
+  for (const check of [checkPasteArtifacts, checkFileCharacters, checkNestingDepth]) {
     const findings = check(text);
     if (findings.length > 0) return { root: null, findings };
   }
@@ -36,9 +36,9 @@ export function parse(text: string): { root: Node | null; findings: Finding[] } 
   });
   const [document, second] = Array.isArray(stream) ? stream : [];
   const findings = document === undefined ? [] : errorsOf(document, text);
-  if (second !== undefined) findings.push(refusal.secondDocument(second.range[0]));
+  if (second !== undefined) findings.push(refusal.secondDocumentError(second.range[0]));
   if (findings.length > 0) return { root: null, findings };
-  if (document === undefined || isEmpty(document)) return { root: null, findings: [refusal.emptyFile] };
+  if (document === undefined || isEmpty(document)) return { root: null, findings: [refusal.emptyFileError] };
   const conversion = new Conversion(text);
   const root = conversion.node(document.contents, FILE_START);
   return { root: conversion.findings.length > 0 ? null : root, findings: conversion.findings };
@@ -49,13 +49,13 @@ function isEmpty(document: Document.Parsed): boolean {
   return contents === null || (isScalar(contents) && contents.value === null);
 }
 
-function errorsOf(document: Document.Parsed, text: string): Finding[] {
+function errorsOf(document: Document.Parsed, text: string): SourceFinding[] {
   const head = text.slice(0, document.contents?.range[0] ?? text.length);
   const percent = head.search(/^%/m);
-  if (percent >= 0) return [refusal.directive(percent)];
+  if (percent >= 0) return [refusal.directiveError(percent)];
   const errors = [...document.errors, ...document.warnings].toSorted((a, b) => a.pos[0] - b.pos[0]);
   // The other errors may follow from the first one. Report only those that are the same mistake in another place.
-  const alike = errors.filter(({ code }) => code === errors[0]?.code).slice(0, mostErrors);
+  const alike = errors.filter(({ code }) => code === errors[0]?.code).slice(0, MAX_SYNTAX_ERRORS);
   const findings = new Map(alike.map(error => refusal.syntaxError(error, text)).map(one => [one.at.start, one]));
   const [first, ...others] = findings.values();
   return first === undefined ? [] : [first, ...others.filter(({ message }) => message === first.message)];
@@ -63,8 +63,8 @@ function errorsOf(document: Document.Parsed, text: string): Finding[] {
 
 /** Converts the library's nodes to ours, and refuses YAML that cluster.yaml does not allow. */
 class Conversion {
-  readonly findings: Finding[] = [];
-  private readonly anchors = new Map<string, { node: Node; size: number }>();
+  readonly findings: SourceFinding[] = [];
+  private readonly anchors = new Map<string, { node: YamlNode; size: number }>();
   private readonly text: string;
   private nodes = 0;
   private hasSwallowed = false;
@@ -74,13 +74,13 @@ class Conversion {
   }
 
   /** @param owner the place to report if the file has no value there */
-  node(source: ParsedNode | null, owner: Span): Node {
+  node(source: ParsedNode | null, owner: Span): YamlNode {
     if (source === null) return { kind: 'scalar', at: owner, value: null, source: '' };
     const at = spanOf(source, owner);
     if (isAlias(source)) return this.alias(source.source, at);
     const before = this.nodes;
     this.nodes += 1;
-    if (source.tag !== undefined) this.findings.push(refusal.tag(source.tag, at));
+    if (source.tag !== undefined) this.findings.push(refusal.tagError(source.tag, at));
     if (this.findings.length === 0) this.findings.push(...this.swallowedLine(source));
     const node = this.content(source, at);
     if (source.anchor !== undefined) this.anchors.set(source.anchor, { node, size: this.nodes - before });
@@ -88,17 +88,17 @@ class Conversion {
   }
 
   /** Finds a value that swallows the next lines, which were meant to be entries but begin in the wrong column. */
-  private swallowedLine(value: ParsedNode): Finding[] {
+  private swallowedLine(value: ParsedNode): SourceFinding[] {
     if (!isScalar(value) || value.type !== 'PLAIN' || this.hasSwallowed) return [];
     const [start, end] = value.range;
     const swallowed = /^-\d+\.\d+\.|\n\s*(-\s|-?\d+\.\d+\.)/.exec(this.text.slice(start, end));
     if (swallowed === null) return [];
     // Report only the first one; the next shows up when the user has fixed it.
     this.hasSwallowed = true;
-    return [lineSlip(this.text, start + swallowed.index + swallowed[0].length - 1) ?? []].flat();
+    return [findLineMistake(this.text, start + swallowed.index + swallowed[0].length - 1) ?? []].flat();
   }
 
-  private content(source: ParsedNode, at: Span): Node {
+  private content(source: ParsedNode, at: Span): YamlNode {
     if (isMap<ParsedNode, ParsedNode | null>(source)) return { kind: 'map', at, entries: this.entries(source) };
     if (isSeq<ParsedNode>(source))
       return { kind: 'list', at, items: source.items.map(item => this.node(item, this.dashOf(item, at))) };
@@ -113,30 +113,30 @@ class Conversion {
     return start < list.start ? list : { start, end: start + 1 };
   }
 
-  private entries(map: YAMLMap<ParsedNode, ParsedNode | null>): Map<string, Entry> {
-    const entries = new Map<string, Entry>();
+  private entries(map: YAMLMap<ParsedNode, ParsedNode | null>): Map<string, MapEntry> {
+    const entries = new Map<string, MapEntry>();
     for (const pair of map.items) {
       const key = spanOf(pair.key, FILE_START);
       const name = isScalar(pair.key) ? pair.key.value : undefined;
       if (typeof name !== 'string') {
-        this.findings.push(refusal.keyNotText(key));
+        this.findings.push(refusal.keyNotTextError(key));
         continue;
       }
       const first = entries.get(name);
       const value = this.node(pair.value, key);
       if (first === undefined) entries.set(name, { key, value, isBare: pair.value === null });
-      else this.findings.push(refusal.duplicateKey(name, first.key, key));
+      else this.findings.push(refusal.duplicateKeyError(name, first.key, key));
     }
     return entries;
   }
 
-  private alias(name: string, at: Span): Node {
+  private alias(name: string, at: Span): YamlNode {
     const anchor = this.anchors.get(name);
     // An anchor is known only after its value is complete, so a value that contains itself ends here too.
-    if (anchor === undefined) this.findings.push(refusal.unknownAlias(name, at));
+    if (anchor === undefined) this.findings.push(refusal.unknownAliasError(name, at));
     this.nodes += anchor?.size ?? 1;
-    if (anchor !== undefined && this.nodes <= mostNodes) return anchor.node;
-    if (anchor !== undefined && this.findings.length === 0) this.findings.push(refusal.aliasBomb(at));
+    if (anchor !== undefined && this.nodes <= MAX_NODES) return anchor.node;
+    if (anchor !== undefined && this.findings.length === 0) this.findings.push(refusal.aliasBombError(at));
     return { kind: 'scalar', at, value: null, source: '' };
   }
 }

@@ -1,18 +1,18 @@
 import { parseDocument } from 'yaml';
-import type { Edit } from './edit.ts';
+import type { TextEdit } from './edit.ts';
 
 /** A key that takes the lines of a conf or env file, with no value on its line except an optional `|` or `>`. */
-const HEAD = /^( *(?:- +)*)(?:(?:fe|be)_(?:conf|env)|properties):(?: +&\S+)?( +[|>][+-]?)?(?= +#|\s*$)/;
+const CONF_BLOCK_HEAD = /^( *(?:- +)*)(?:(?:fe|be)_(?:conf|env)|properties):(?: +&\S+)?( +[|>][+-]?)?(?= +#|\s*$)/;
 
 /** Matches `key = value`. The key may be quoted, as properties are in SQL. */
-const LINE = /^( *(?:export +)?(?:[A-Za-z_][\w.]*|"[\w.]+"))([ \t]*=[ \t]*)(.*?)(?:[ \t]+#.*|\s*)$/;
+const CONF_ASSIGNMENT = /^( *(?:export +)?(?:[A-Za-z_][\w.]*|"[\w.]+"))([ \t]*=[ \t]*)(.*?)(?:[ \t]+#.*|\s*)$/;
 
 /**
  * Returns the edits that turn a conf file pasted below `fe_conf:` into YAML: a colon for each `=`, and quotes where a
  * value needs them. Comments, order and line numbers stay, so messages point to the right line.
  */
-export function pastedConf(text: string): Edit[] {
-  const edits: Edit[] = [];
+export function pastedConfEdits(text: string): TextEdit[] {
+  const edits: TextEdit[] = [];
   let block: { readonly key: number; lines?: number; isPasted?: boolean } | null = null;
   let next = 0;
   for (const line of text.split('\n')) {
@@ -22,14 +22,14 @@ export function pastedConf(text: string): Edit[] {
     if (column < 0 || line.charAt(column) === '#') continue;
     if (block !== null && column > block.key) {
       block.lines ??= column;
-      if (column === block.lines) block.isPasted = asYaml(line, start).length > 0;
+      if (column === block.lines) block.isPasted = confLineEdits(line, start).length > 0;
       if (block.isPasted !== true) continue;
       // A conf file does not mind indentation, but YAML would add such a line to the value above it.
       if (column > block.lines) edits.push({ from: start + block.lines, to: start + column, text: '' });
-      edits.push(...asYaml(line, start));
+      edits.push(...confLineEdits(line, start));
       continue;
     }
-    const [head, before = '', sign] = HEAD.exec(line) ?? [];
+    const [head, before = '', sign] = CONF_BLOCK_HEAD.exec(line) ?? [];
     block = head === undefined ? null : { key: before.length };
     if (head !== undefined && sign !== undefined)
       edits.push({ from: start + head.length - sign.length, to: start + head.length, text: '' });
@@ -37,9 +37,9 @@ export function pastedConf(text: string): Edit[] {
   return edits;
 }
 
-function asYaml(line: string, start: number): Edit[] {
+function confLineEdits(line: string, start: number): TextEdit[] {
   // No conf line is longer, and the pattern takes long for a megabyte of blanks.
-  const [, key, sign = '', value = ''] = line.length > 4096 ? [] : (LINE.exec(line) ?? []);
+  const [, key, sign = '', value = ''] = line.length > 4096 ? [] : (CONF_ASSIGNMENT.exec(line) ?? []);
   if (key === undefined) return [];
   const from = start + key.length + sign.length;
   const colon = { from: start + key.length, to: from, text: value === '' ? ':' : ': ' };
@@ -49,14 +49,14 @@ function asYaml(line: string, start: number): Edit[] {
     colon,
     ...(/^".*",$/.test(value) ? [{ from: from + value.length - 1, to: from + value.length, text: '' }] : []),
   ];
-  if (value === '' || /^["'#]/.test(value) || isPlain(value)) return signs;
+  if (value === '' || /^["'#]/.test(value) || needsNoQuotes(value)) return signs;
   // Only insert quotes: the compiler prints the text that it replaces, and the value may be a secret.
   const quotes = [0, ...[...value.matchAll(/'/g)].map(({ index }) => index), value.length];
   return [...signs, ...quotes.map(at => ({ from: from + at, to: from + at, text: "'" }))];
 }
 
 /** Whether YAML reads the unquoted value as a string, number or boolean. The compiler keeps the text of all three. */
-function isPlain(value: string): boolean {
+function needsNoQuotes(value: string): boolean {
   if (/^(~|null)$/i.test(value) || /^[[{&*!|>]/.test(value)) return false;
   return parseDocument(`key: ${value}`).errors.length === 0;
 }

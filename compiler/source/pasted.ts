@@ -1,13 +1,13 @@
-import type { Finding } from '../diagnostics/finding.ts';
+import type { SourceFinding } from '../diagnostics/finding.ts';
 
-interface Trace {
+interface PasteArtifact {
   readonly line: RegExp;
   readonly message: string;
   readonly hint: string;
 }
 
 /** Lines that git, Markdown or a shell leave in a pasted text. No cluster.yaml has them. */
-const traces: readonly Trace[] = [
+const PASTE_ARTIFACTS: readonly PasteArtifact[] = [
   {
     line: /^\s*(<{7}|\|{7}|={7}|>{7})(\s.*)?$/,
     message: 'The file has an unresolved merge conflict: git wrote this line, and both versions follow below it.',
@@ -45,7 +45,7 @@ const traces: readonly Trace[] = [
 const lineNumber = /^\s*(\d+)(?:[:|.]|\s|$)/;
 
 /** Finds the line numbers that an editor, `cat -n` or `grep -n` shows before each line. */
-function numberedLines(lines: readonly string[]): Finding[] {
+function numberedLines(lines: readonly string[]): SourceFinding[] {
   const numbers = lines.flatMap(line => (line.trim() === '' ? [] : [Number(lineNumber.exec(line)?.[1])]));
   const [first = Number.NaN] = numbers;
   const isCounted = numbers.every((number, index) => number > (numbers[index - 1] ?? first - 1));
@@ -64,11 +64,11 @@ function numberedLines(lines: readonly string[]): Finding[] {
  * Reports lines that were pasted along with the file: one finding for each kind, which points to the first such line
  * and lists the others.
  */
-export function checkPasted(text: string): Finding[] {
+export function checkPasteArtifacts(text: string): SourceFinding[] {
   const lines = text.split(/\r?\n/);
   const numbered = numberedLines(lines);
   if (numbered.length > 0) return numbered;
-  return traces.flatMap(({ line, message, hint }): Finding[] => {
+  return PASTE_ARTIFACTS.flatMap(({ line, message, hint }): SourceFinding[] => {
     const numbers = lines.flatMap((content, index) => (line.test(content) ? [index + 1] : []));
     const [first] = numbers;
     if (first === undefined) return [];

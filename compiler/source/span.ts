@@ -5,7 +5,7 @@ export interface Span {
 }
 
 /** A value and the place to which a message about it points. */
-export interface Placed<T> {
+export interface Located<T> {
   readonly value: T;
   readonly at: Span;
 }
@@ -14,4 +14,4 @@ export interface Placed<T> {
 export const FILE_START: Span = { start: 0, end: 0 };
 
 /** Returns the number of the line that holds an offset, from 1. */
-export const lineAt = (text: string, offset: number): number => text.slice(0, offset).split('\n').length;
+export const lineNumberAt = (text: string, offset: number): number => text.slice(0, offset).split('\n').length;

@@ -11,7 +11,7 @@ interface Token {
 }
 
 /** Splits YAML into its tokens, without parsing it. */
-export function* tokensOf(text: string): Generator<Token> {
+export function* yamlTokens(text: string): Generator<Token> {
   let offset = 0;
   let before = '';
   for (const token of new Lexer().lex(text)) {

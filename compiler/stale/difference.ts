@@ -1,10 +1,10 @@
 import { hostFolder } from '../contract/address.ts';
-import { field, listAt } from '../contract/any-json.ts';
+import { jsonField, jsonList } from '../contract/any-json.ts';
 import { parseJson } from '../contract/read-cluster-json.ts';
 import type { EmittedFile } from '../emit/host-folder.ts';
-import { DIGESTS } from '../emit/kept-digests.ts';
+import { DIGESTS_FILE } from '../emit/kept-digests.ts';
 import { sha256 } from '../emit/sha256.ts';
-import { MONITORING } from '../monitoring/paths.ts';
+import { MONITORING_PATHS } from '../monitoring/paths.ts';
 
 /** An entry in generated/. `text` is null unless it is a regular file to whose path the compiler writes. */
 export interface FoundFile {
@@ -13,7 +13,7 @@ export interface FoundFile {
 }
 
 /** A path at which generated/ differs from the compiled files. */
-export interface Difference {
+export interface FileDifference {
   readonly path: string;
   readonly kind:
     | 'missing'
@@ -36,13 +36,13 @@ export interface Difference {
  * @param written the files of the last compile, from `filesOfLastCompile`
  * @returns the differences, sorted by path
  */
-export function differences(
+export function compareWithCompiled(
   compiled: ReadonlyMap<string, EmittedFile>,
   found: ReadonlyMap<string, FoundFile>,
   written: ReadonlyMap<string, string | null>,
-): Difference[] {
+): FileDifference[] {
   const folders = new Set([...compiled.keys()].flatMap(foldersOf));
-  const all: Difference[] = [];
+  const all: FileDifference[] = [];
   for (const [path, file] of compiled) {
     const there = found.get(path);
     const kind = there === undefined ? 'missing' : kindOfFile(file, there, written.get(path));
@@ -60,7 +60,7 @@ function kindOfFile(
   file: EmittedFile,
   found: FoundFile,
   written: string | null | undefined,
-): Difference['kind'] | null {
+): FileDifference['kind'] | null {
   if (found.text === file.text) return found.mode === file.mode ? null : 'mode';
   if (written === undefined) return 'in the way';
   // cluster.json records the digests of hosts' files only. An edit of another file looks like a change of cluster.yaml.
@@ -79,15 +79,16 @@ function foldersOf(path: string): string[] {
  * these. A broken cluster.json is no error: a file that it does not name belongs to somebody else.
  * @param previous the text of that compile's cluster.json, or null if there is none
  */
-export function writtenFiles(previous: string | null): ReadonlyMap<string, string | null> {
+export function filesOfLastCompile(previous: string | null): ReadonlyMap<string, string | null> {
   const files = new Map<string, string | null>();
   if (previous === null) return files;
-  for (const path of ['cluster.json', DIGESTS, 'README.md', ...Object.values(MONITORING)]) files.set(path, null);
-  for (const host of listAt(parseJson(previous), 'hosts')) {
-    for (const file of listAt(host, 'files')) {
-      const digest = field(file, 'sha256');
+  for (const path of ['cluster.json', DIGESTS_FILE, 'README.md', ...Object.values(MONITORING_PATHS)])
+    files.set(path, null);
+  for (const host of jsonList(parseJson(previous), 'hosts')) {
+    for (const file of jsonList(host, 'files')) {
+      const digest = jsonField(file, 'sha256');
       files.set(
-        `${hostFolder(String(field(host, 'address')))}/${field(file, 'path')}`,
+        `${hostFolder(String(jsonField(host, 'address')))}/${jsonField(file, 'path')}`,
         typeof digest === 'string' ? digest : null,
       );
     }

@@ -1,11 +1,11 @@
 import { createTwoFilesPatch, OMIT_HEADERS } from 'diff';
 import type { EmittedFile } from '../emit/host-folder.ts';
-import type { Difference, FoundFile } from './difference.ts';
+import type { FileDifference, FoundFile } from './difference.ts';
 
 /** Returns a patch that makes the folder current with `git apply`, or '' if all files of the compiler are current. */
 export function gitPatch(
   folder: string,
-  differences: readonly Difference[],
+  differences: readonly FileDifference[],
   compiled: ReadonlyMap<string, EmittedFile>,
   found: ReadonlyMap<string, FoundFile>,
 ): string {

@@ -1,10 +1,10 @@
 import { createTwoFilesPatch, FILE_HEADERS_ONLY } from 'diff';
 import { plural } from '../diagnostics/counted.ts';
-import { visible } from '../diagnostics/visible.ts';
+import { replaceControlCharacters } from '../diagnostics/visible.ts';
 import type { EmittedFile } from '../emit/host-folder.ts';
-import type { Difference, FoundFile } from './difference.ts';
+import type { FileDifference, FoundFile } from './difference.ts';
 
-const sentences: Readonly<Record<Difference['kind'], string>> = {
+const sentences: Readonly<Record<FileDifference['kind'], string>> = {
   missing: 'is missing',
   edited: 'was edited by hand',
   outdated: 'does not match the cluster file',
@@ -15,22 +15,22 @@ const sentences: Readonly<Record<Difference['kind'], string>> = {
 };
 
 /** Renders the output of `--check`: every difference, with a unified diff, and how to fix it. */
-export function renderStale(
-  differences: readonly Difference[],
+export function renderStaleFiles(
+  differences: readonly FileDifference[],
   compiled: ReadonlyMap<string, EmittedFile>,
   found: ReadonlyMap<string, FoundFile>,
   name: { readonly out: string; readonly cluster: string },
 ): string {
   const blocks = differences.map(difference => {
-    const path = visible(`${name.out}/${difference.path}`);
-    return `${path} ${sentences[difference.kind]}\n${patch(path, difference, compiled, found)}`;
+    const path = replaceControlCharacters(`${name.out}/${difference.path}`);
+    return `${path} ${sentences[difference.kind]}\n${unifiedDiff(path, difference, compiled, found)}`;
   });
   return `${blocks.join('')}\n${advice(differences, name)}\n`;
 }
 
-function patch(
+function unifiedDiff(
   path: string,
-  { path: key, kind }: Difference,
+  { path: key, kind }: FileDifference,
   compiled: ReadonlyMap<string, EmittedFile>,
   found: ReadonlyMap<string, FoundFile>,
 ): string {
@@ -42,11 +42,11 @@ function patch(
     headerOptions: FILE_HEADERS_ONLY,
   });
   // An edited file can hold control characters, and they must not move the cursor of the terminal.
-  return text.split('\n').map(visible).join('\n');
+  return text.split('\n').map(replaceControlCharacters).join('\n');
 }
 
-function advice(differences: readonly Difference[], { out, cluster }: { out: string; cluster: string }): string {
-  const has = (...kinds: Difference['kind'][]) => differences.some(({ kind }) => kinds.includes(kind));
+function advice(differences: readonly FileDifference[], { out, cluster }: { out: string; cluster: string }): string {
+  const has = (...kinds: FileDifference['kind'][]) => differences.some(({ kind }) => kinds.includes(kind));
   return [
     `${out} is stale: ${plural(differences.length, 'file')}.`,
     ...(has('missing', 'edited', 'outdated', 'mode', 'dropped')
@@ -58,20 +58,20 @@ function advice(differences: readonly Difference[], { out, cluster }: { out: str
 }
 
 /** Lines that we show of a longer list, before we count the rest. */
-const SHOWN = 20;
+const MAX_LISTED_LINES = 20;
 
 /** Renders the output of a compile: every change, with a single line for a new or removed machine, or for monitoring. */
-export function renderWritten(differences: readonly Difference[], out: string): string {
+export function renderWrittenFiles(differences: readonly FileDifference[], out: string): string {
   const lines = new Map<string, number>();
   for (const { path, kind } of differences) {
     const folder = /^(hosts\/[^/]+|monitoring)\//.exec(path)?.[0];
     const sign = kind === 'missing' ? '+' : kind === 'dropped' ? '-' : '~';
-    const key = `  ${sign} ${visible(folder !== undefined && sign !== '~' ? folder : path)}`;
+    const key = `  ${sign} ${replaceControlCharacters(folder !== undefined && sign !== '~' ? folder : path)}`;
     lines.set(key, (lines.get(key) ?? 0) + 1);
   }
   const all = [...lines].map(([line, files]) => (line.endsWith('/') ? `${line} (${plural(files, 'file')})` : line));
-  const rest = all.length - SHOWN;
-  return [`${out}:`, ...all.slice(0, SHOWN), ...(rest > 0 ? [`  and ${rest} more`] : [])]
+  const rest = all.length - MAX_LISTED_LINES;
+  return [`${out}:`, ...all.slice(0, MAX_LISTED_LINES), ...(rest > 0 ? [`  and ${rest} more`] : [])]
     .map(line => `${line}\n`)
     .join('');
 }

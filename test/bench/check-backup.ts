@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { BackupBucket } from '#deploy/starrocks/backup/backup-bucket.ts';
-import { checkSnapshot } from '#deploy/starrocks/backup/check-files.ts';
-import { listSnapshot } from '#deploy/starrocks/backup/snapshot-layout.ts';
+import { checkSnapshotFiles } from '#deploy/starrocks/backup/check-files.ts';
+import { recordSnapshotFiles } from '#deploy/starrocks/backup/snapshot-layout.ts';
 import { startListingServer } from './listing-server.ts';
 
 const OBJECTS = 1_000_000;
@@ -24,15 +24,15 @@ export async function checkBackup(): Promise<string[]> {
   );
   const listed = { bucket, backup: '20261224T010000Z', snapshot: 'sales' };
   try {
-    const [files, written] = await measured(() => listSnapshot(listed, {}));
+    const [files, written] = await measured(() => recordSnapshotFiles(listed, {}));
     const told = [`${files.objects} objects; writing their list: ${shown(written)}`];
     for (const delayMs of DELAYS_MS) {
       server.delayMs = delayMs;
       const [, listing] = await measured(async () => {
         for await (const _page of bucket.snapshotObjects(listed.snapshot));
       });
-      const [{ losses }, check] = await measured(() => checkSnapshot(listed, files, null));
-      const [, table] = await measured(() => checkSnapshot(listed, files, ['t50']));
+      const [{ losses }, check] = await measured(() => checkSnapshotFiles(listed, files, null));
+      const [, table] = await measured(() => checkSnapshotFiles(listed, files, ['t50']));
       told.push(
         `with ${delayMs} ms for each request`,
         `  listing: ${shown(listing)}`,

@@ -1,9 +1,9 @@
 import ssh2 from 'ssh2';
 import { pack } from 'tar-stream';
 import { $ } from 'zx';
-import { readDesired } from '#deploy/repository/desired.ts';
-import { Machines } from '#deploy/run/fleet.ts';
-import { counting } from '#deploy/ssh/counters.ts';
+import { readDesiredState } from '#deploy/repository/desired.ts';
+import { ClusterMachines } from '#deploy/run/fleet.ts';
+import { newSshCounters } from '#deploy/ssh/counters.ts';
 import { parseKnownHosts } from '#deploy/ssh/known-hosts.ts';
 import { clusterYaml } from '../e2e/cluster-yaml.ts';
 import { Project } from '../e2e/project.ts';
@@ -58,14 +58,14 @@ export async function deployFiles(): Promise<string[]> {
 }
 
 async function ours(lab: Lab, project: Project): Promise<void> {
-  const desired = await readDesired(project.generated);
-  const machines = new Machines({
+  const desired = await readDesiredState(project.generated);
+  const machines = new ClusterMachines({
     desired,
     provenance: { repository: '', commit: '', run: 'bench', actor: 'bench' },
     connection: {
       credentials: { privateKey: lab.privateKey, passphrase: null },
       knownHosts: parseKnownHosts(''),
-      counters: counting(),
+      counters: newSshCounters(),
       signal: new AbortController().signal,
     },
     password: null,
@@ -89,7 +89,7 @@ async function ours(lab: Lab, project: Project): Promise<void> {
 }
 
 async function archive(project: Project, address: string): Promise<Buffer> {
-  const desired = await readDesired(project.generated);
+  const desired = await readDesiredState(project.generated);
   const tar = pack();
   for (const [name, bytes] of desired.files.get(address) ?? []) tar.entry({ name }, bytes);
   tar.finalize();

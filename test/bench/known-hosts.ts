@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto';
-import { keysOf, parseKnownHosts, recognise } from '#deploy/ssh/known-hosts.ts';
+import { indexHashedHosts, knownKeysOf, parseKnownHosts } from '#deploy/ssh/known-hosts.ts';
 import { keyPair } from '../sandbox/key-pair.ts';
 import { median, seconds, shown } from './median.ts';
 
@@ -19,11 +19,11 @@ export async function lookUpHosts(): Promise<string[]> {
     const text = names.flatMap((name, index) => keys.map(key => `${named(name, index)} ${key}\n`)).join('');
     return seconds(3, () => {
       const known = parseKnownHosts(text);
-      recognise(
+      indexHashedHosts(
         known,
         names.map(host => ({ host, port: 22 })),
       );
-      if (names.some(name => keysOf(known, name, 22).keys.length !== 3)) throw new Error('a key was not found');
+      if (names.some(name => knownKeysOf(known, name, 22).keys.length !== 3)) throw new Error('a key was not found');
     });
   };
   const small = await took(1000, name => name);

@@ -1,6 +1,6 @@
 import { makePlan } from '#deploy/plan/plan.ts';
-import { explore } from '#deploy/prove/explore.ts';
-import { prove } from '#deploy/prove/prove.ts';
+import { exploreStates } from '#deploy/prove/explore.ts';
+import { provePlan } from '#deploy/prove/prove.ts';
 import { cluster, deployed, everything, type HostSketch, meets } from '../unit/plan/worlds.ts';
 import { checkWorlds } from '../worlds/check-worlds.ts';
 import { median, seconds, shown } from './median.ts';
@@ -18,12 +18,12 @@ const WORLDS = 500;
 export async function provePlans(): Promise<string[]> {
   const small = nodes(5, 6, 'x');
   const world = meets(small, deployed(nodes(5, 6, '')));
-  const [one, two] = [1, 2].map(faults => explore(small, world, everything, { faults, limit: 1e6 }));
-  const time = await seconds(3, () => explore(small, world, everything, { faults: 2, limit: 1e6 }));
+  const [one, two] = [1, 2].map(faults => exploreStates(small, world, everything, { faults, limit: 1e6 }));
+  const time = await seconds(3, () => exploreStates(small, world, everything, { faults: 2, limit: 1e6 }));
   const large = nodes(3, 300, 'x');
   const wide = meets(large, deployed(nodes(3, 300, '')));
   const planned = await seconds(3, () => {
-    prove(large, wide, everything, makePlan(large, wide, everything));
+    provePlan(large, wide, everything, makePlan(large, wide, everything));
   });
   const worlds = await seconds(3, () => checkWorlds(1, WORLDS));
   return [

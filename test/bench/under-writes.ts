@@ -2,8 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { interruptionText } from '#deploy/report/interruption-text.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import type { RunInput } from '#deploy/run/start.ts';
-import { OWN_DATABASE } from '#deploy/starrocks/replicas.ts';
-import { tabletTotals } from '#deploy/starrocks/rows.ts';
+import { STATISTICS_DATABASE } from '#deploy/starrocks/replicas.ts';
+import { parseTabletTotals } from '#deploy/starrocks/rows.ts';
 import { clusterYaml } from '../e2e/cluster-yaml.ts';
 import { Project } from '../e2e/project.ts';
 import { WritingClient } from '../e2e/writing-client.ts';
@@ -141,11 +141,13 @@ async function settle(lab: Lab): Promise<void> {
 }
 
 const isHealthy = async (lab: Lab): Promise<boolean> =>
-  tabletTotals((await ask(lab.host(0).address, "SHOW PROC '/statistic'")) ?? []).unhealthy_tablets === 0;
+  parseTabletTotals((await ask(lab.host(0).address, "SHOW PROC '/statistic'")) ?? []).unhealthy_tablets === 0;
 
 /** A new cluster makes its own tables with one replica, and copies them some minutes later. Restarts would wait for that. */
 async function hasOwnTables(lab: Lab): Promise<boolean> {
-  const own = (await ask(lab.host(0).address, "SHOW PROC '/statistic'"))?.find(row => row['DbName'] === OWN_DATABASE);
+  const own = (await ask(lab.host(0).address, "SHOW PROC '/statistic'"))?.find(
+    row => row['DbName'] === STATISTICS_DATABASE,
+  );
   const tablets = Number(own?.['TabletNum']);
   return tablets > 0 && Number(own?.['ReplicaNum']) >= 3 * tablets;
 }

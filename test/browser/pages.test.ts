@@ -1,10 +1,10 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { comment } from '#deploy/report/comment.ts';
+import { planComment } from '#deploy/report/comment.ts';
 import { driftIssue } from '#deploy/report/drift-issue.ts';
-import { summary } from '#deploy/report/summary.ts';
-import { visible } from '#deploy/safe-text/visible.ts';
+import { jobSummary } from '#deploy/report/summary.ts';
+import { visibleText } from '#deploy/safe-text/visible.ts';
 import { hostile } from '../unit/report/sample.ts';
 import { hostileReview, hostileTexts } from '../unit/review/hostile.ts';
 import { Browser } from './browser.ts';
@@ -150,8 +150,8 @@ describeInBrowser('what GitHub shows', () => {
   describe('text of others', () => {
     const now = '2026-11-23T12:00:00.000Z';
     const makers: Record<string, (text: string) => string> = {
-      comment: text => comment(hostileReview(growth, text), { ...context, warnings: [text] }),
-      summary: text => summary(hostile(text)),
+      comment: text => planComment(hostileReview(growth, text), { ...context, warnings: [text] }),
+      summary: text => jobSummary(hostile(text)),
       'drift issue': text => driftIssue(hostile(text), null, now)?.body ?? '',
     };
 
@@ -162,7 +162,7 @@ describeInBrowser('what GitHub shows', () => {
       // All on one page: whatever breaks out of its own part breaks the next one.
       const page = await look(`hostile ${name}`, texts.map(make).join('\n\n'));
       const each = <T>(make: (text: string) => readonly T[]): T[] => texts.flatMap(make);
-      const shown = (of: string, text: string): string => squeezed(of.replaceAll('innocent', () => visible(text)));
+      const shown = (of: string, text: string): string => squeezed(of.replaceAll('innocent', () => visibleText(text)));
       expect([page.acting, page.links, page.beyond]).toEqual([[], [], 0]);
       expect(page.order).toEqual(each(() => innocent.order));
       expect(page.alerts.map(alert => squeezed(alert.text))).toEqual(

@@ -1,12 +1,12 @@
 import { workflowPatch } from '#deploy/install/update-plan.ts';
 import { checkSummary } from '#deploy/report/check-text.ts';
-import { comment } from '#deploy/report/comment.ts';
+import { planComment } from '#deploy/report/comment.ts';
 import { driftIssue } from '#deploy/report/drift-issue.ts';
 import { plannedStep } from '#deploy/report/planned-step.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { summary } from '#deploy/report/summary.ts';
-import { updateText } from '#deploy/report/update-text.ts';
-import { review } from '#deploy/review/review.ts';
+import { jobSummary } from '#deploy/report/summary.ts';
+import { updatePullRequestBody } from '#deploy/report/update-text.ts';
+import { reviewChange } from '#deploy/review/review.ts';
 import { report } from '../unit/report/sample.ts';
 import { sides, three, yaml } from '../unit/review/sides.ts';
 
@@ -21,10 +21,10 @@ const thirty = Array.from({ length: 30 }, (_, at) => `192.168.1.${10 + at}`).map
   at < 3 ? address : `{ address: ${address}, fe: none }`,
 );
 
-export const growth = review(sides(yaml(three), yaml([...three, '192.168.1.13'], conf)));
+export const growth = reviewChange(sides(yaml(three), yaml([...three, '192.168.1.13'], conf)));
 
 const plan = (base: string | null, head: string, warnings: readonly string[] = []): string =>
-  comment(review(sides(base, head)), { ...context, warnings });
+  planComment(reviewChange(sides(base, head)), { ...context, warnings });
 
 /** A deploy that stopped: a follower did not come back, the machine behind it was not reached for that. */
 const failed: RunReport = report({
@@ -68,7 +68,7 @@ const failed: RunReport = report({
   ],
 });
 
-const big = review(sides(yaml(thirty), yaml(thirty, conf)));
+const big = reviewChange(sides(yaml(thirty), yaml(thirty, conf)));
 const bigWaves = big.waves.map(wave => ({ ...wave, steps: wave.steps.map(plannedStep) }));
 
 /** A rollout over thirty BEs, of which the thirteenth did not come back. */
@@ -135,7 +135,7 @@ export const pages = {
   'thirty hosts': plan(yaml(thirty), yaml(thirty, conf)),
   'thirty hosts upgraded': plan(yaml(thirty), yaml(thirty).replace('3.3.18', '3.4.10')),
   'thirty hosts refused': plan(yaml(thirty), yaml(thirty, 'defaults: { ports: { heartbeat_service_port: 19050 } }\n')),
-  'update of the program': updateText({
+  'update of the program': updatePullRequestBody({
     ...{ from: '0.2.0', to: '0.3.0', source: 'acme/starrocks-ha', checked: `SHA-256 ${'4f'.repeat(32)}, as expected` },
     notes: '## 0.3.0\n\n- Deploys measure how long queries fail.\n- `look` tells which disks fill up.',
     patches: [
@@ -145,7 +145,7 @@ export const pages = {
         to: "  schedule:\n    - cron: '18 */6 * * *'\n",
       }),
     ],
-    reviews: [review(sides(yaml(three), yaml(three, conf)))],
+    reviews: [reviewChange(sides(yaml(three), yaml(three, conf)))],
     base: context.base,
   }),
   'nothing to do': plan(yaml(three), yaml(three)),
@@ -153,9 +153,9 @@ export const pages = {
   refused: plan(yaml(['192.168.1.10'], one), yaml(['192.168.1.10'], one + moved), [
     'generated/ is stale: run npm run compile.',
   ]),
-  'deploy that succeeded': summary(report()),
-  'deploy that failed': summary(failed),
-  'deploy that failed on thirty hosts': summary(failedOfThirty),
+  'deploy that succeeded': jobSummary(report()),
+  'deploy that failed': jobSummary(failed),
+  'deploy that failed on thirty hosts': jobSummary(failedOfThirty),
   'drift issue': driftIssue(drifted, null, '2026-11-23T12:00:00.000Z')?.body ?? '',
   'drift issue of thirty hosts': driftIssue(stoppedBes, null, '2026-11-23T12:00:00.000Z')?.body ?? '',
   'stale generated': stale,

@@ -1,5 +1,5 @@
 import { type Document, isMap, isScalar, parseDocument, type Scalar, visit, type YAMLMap } from 'yaml';
-import { editClause, readEdit, type WrittenEdit } from '#compiler/schema/edit-class.ts';
+import { describeEditEffect, type EditAnnotation, readEditEffect } from '#compiler/schema/edit-class.ts';
 
 const OPENING = '\n\nA change later ';
 
@@ -29,6 +29,9 @@ function descriptionOf(node: YAMLMap, schema: Document): { at: Scalar; descripti
   const edit = node.get('x-edit');
   const at = node.get('description', true);
   if (!isMap(edit) || !isScalar(at)) return null;
-  const written: WrittenEdit = edit.toJS(schema);
-  return { at, description: `${writtenDescription(String(at.value))}${OPENING}${editClause(readEdit(written))}` };
+  const written: EditAnnotation = edit.toJS(schema);
+  return {
+    at,
+    description: `${writtenDescription(String(at.value))}${OPENING}${describeEditEffect(readEditEffect(written))}`,
+  };
 }

@@ -1,7 +1,7 @@
 import { stringify } from 'yaml';
-import { editClause, readEdit } from '#compiler/schema/edit-class.ts';
+import { describeEditEffect, readEditEffect } from '#compiler/schema/edit-class.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
-import { resolve, type SchemaNode } from '#compiler/schema/keys.ts';
+import { resolveSchemaRef, type SchemaNode } from '#compiler/schema/keys.ts';
 import { writtenDescription } from './hover-text.ts';
 import { generatedPage } from './manual-pages.ts';
 import { cell, code, table } from './markdown-table.ts';
@@ -23,18 +23,18 @@ function defaultOrExample({ default: standard, 'x-default': inWords, examples = 
 
 /** The head of the column begins the sentence. */
 const later = ({ 'x-edit': written }: SchemaNode): string =>
-  written === undefined ? '' : cell(editClause(readEdit(written)));
+  written === undefined ? '' : cell(describeEditEffect(readEditEffect(written)));
 
 /** All places where a key may stand, nested ones as `ssh.user`; a host's long form after `hosts`. */
 function rows(owner: SchemaNode, prefix: string): Row[] {
   return Object.entries(owner.properties ?? {}).flatMap(([name, reference]) => {
-    const key = resolve(reference);
+    const key = resolveSchemaRef(reference);
     const path = `${prefix}${name}`;
     const meaning = cell(writtenDescription(key.description ?? ''));
     return [
       { key: path, value: defaultOrExample(key), meaning, later: later(key) },
       ...rows(key, `${path}.`),
-      ...(key.items === undefined ? [] : rows(resolve(key.items), `${path}[].`)),
+      ...(key.items === undefined ? [] : rows(resolveSchemaRef(key.items), `${path}[].`)),
     ];
   });
 }

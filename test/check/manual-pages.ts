@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
-import { DOCS } from '#deploy/install/manual.ts';
+import { MANUAL_FOLDER } from '#deploy/install/manual.ts';
 
-export const manualPages = (): string[] => readdirSync(DOCS).map(name => `${DOCS}/${name}`);
+export const manualPages = (): string[] => readdirSync(MANUAL_FOLDER).map(name => `${MANUAL_FOLDER}/${name}`);
 
 /** Returns a page that nobody edits by hand. @param source the file to edit instead */
 export const generatedPage = (source: string, title: string, blocks: readonly string[]): string =>

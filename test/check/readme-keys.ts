@@ -7,8 +7,8 @@ import { readFileSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { editorSchema } from '#compiler/forms/editor-schema.ts';
-import { DOCS, INDEX } from '#deploy/install/manual.ts';
-import { userStatements } from '#deploy/starrocks/rights.ts';
+import { MANUAL_FOLDER, MANUAL_INDEX } from '#deploy/install/manual.ts';
+import { createUserStatements } from '#deploy/starrocks/rights.ts';
 import { misjudged } from '../unit/compiler/front/edits.ts';
 import { inputsTable, outputsTable } from './action-tables.ts';
 import { codePages } from './code-pages.ts';
@@ -24,7 +24,7 @@ import { verbsTable, withChoices, withModes } from './verbs-table.ts';
 export const READMES = [
   'README.md',
   'compiler/README.md',
-  INDEX,
+  MANUAL_INDEX,
   '.github/actions/deploy/src/README.md',
   '.github/workflows/README.md',
   'test/README.md',
@@ -36,7 +36,7 @@ export const pageTexts = (): ReadonlyMap<string, string> =>
 
 /** Returns the pages that are written whole, by their paths. */
 export const generatedPages = (): ReadonlyMap<string, string> =>
-  new Map([...keyPages(), ...codePages()].map(([name, text]) => [`${DOCS}/${name}`, text]));
+  new Map([...keyPages(), ...codePages()].map(([name, text]) => [`${MANUAL_FOLDER}/${name}`, text]));
 
 export const REPAIR = '.github/workflows/repair.yml';
 export const ACTION = '.github/actions/deploy/action.yml';
@@ -55,7 +55,7 @@ export const TABLES: Readonly<Record<string, () => string>> = {
   inputs: inputsTable,
   outputs: outputsTable,
   rights: () => {
-    const statements = userStatements({ user: 'starrocks_ha', identified: "BY 'PASSWORD'", isShared: true });
+    const statements = createUserStatements({ user: 'starrocks_ha', identified: "BY 'PASSWORD'", isShared: true });
     return `\`\`\`sql\n${statements.map(one => `${one};`).join('\n')}\n\`\`\``;
   },
 };

@@ -1,15 +1,15 @@
 import { compareReleases, isAtLeast } from '#compiler/releases/order.ts';
-import { FLOORS, OLDEST_TRIED, SERIES } from '#compiler/releases/release-table.ts';
+import { DOWNGRADE_FLOORS, OLDEST_TESTED_SERIES, RELEASE_SERIES } from '#compiler/releases/release-table.ts';
 import { table } from './markdown-table.ts';
 
 /** Series that were tried, the newest first. */
 export function releasesTable(): string {
-  const tried = SERIES.filter(series => isAtLeast(series.newest, `${OLDEST_TRIED}.0`)).toReversed();
+  const tried = RELEASE_SERIES.filter(series => isAtLeast(series.newest, `${OLDEST_TESTED_SERIES}.0`)).toReversed();
   return table(
     ['series', 'newest patch', 'fixes', 'from it back to'],
     tried.map(({ name, newest, date, maintained }) => {
-      const before = SERIES[SERIES.findIndex(series => series.name === name) - 1]?.name ?? '';
-      const floors = FLOORS.filter(floor => isAtLeast(newest, floor.since) && floor.into === before);
+      const before = RELEASE_SERIES[RELEASE_SERIES.findIndex(series => series.name === name) - 1]?.name ?? '';
+      const floors = DOWNGRADE_FLOORS.filter(floor => isAtLeast(newest, floor.since) && floor.into === before);
       const lowest = floors
         .map(floor => floor.lowest)
         .sort(compareReleases)

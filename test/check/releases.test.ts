@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { RECOMMENDED } from '#compiler/releases/release-table.ts';
+import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
 
 it('a new cluster begins with the recommended release, wherever somebody copies it from', () => {
-  const line = `starrocks: { version: ${RECOMMENDED} }`;
+  const line = `starrocks: { version: ${RECOMMENDED_RELEASE} }`;
   expect(readFileSync('cluster.yaml', 'utf8')).toContain(line);
   expect(readFileSync('README.md', 'utf8')).toContain(line);
-  expect(schema.properties.starrocks.properties.version.examples).toEqual([RECOMMENDED]);
+  expect(schema.properties.starrocks.properties.version.examples).toEqual([RECOMMENDED_RELEASE]);
 });

@@ -1,8 +1,17 @@
-import { GLOBAL_VALUES, SESSION_VALUES, SHOW_HIDDEN, setGlobalStatement } from '#deploy/starrocks/global-variables.ts';
+import {
+  SHOW_GLOBAL_VARIABLES,
+  SHOW_HIDDEN_VARIABLES,
+  SHOW_VERBOSE_VARIABLES,
+  setGlobalStatement,
+} from '#deploy/starrocks/global-variables.ts';
 import { partitionsStatement, replicasStatement } from '#deploy/starrocks/replicas.ts';
-import { userStatements } from '#deploy/starrocks/rights.ts';
-import { runningBeStatement } from '#deploy/starrocks/running-settings.ts';
-import { beSettingsStatement, SEES_EVERYTHING, thinTablesStatement } from '#deploy/starrocks/survey-statements.ts';
+import { createUserStatements } from '#deploy/starrocks/rights.ts';
+import { mutableBeSettingsStatement } from '#deploy/starrocks/running-settings.ts';
+import {
+  changedBeSettingsStatement,
+  lowReplicaTablesStatement,
+  SEES_EVERYTHING_SQL,
+} from '#deploy/starrocks/survey-statements.ts';
 import { badReplicasStatement } from '#deploy/starrocks/unhealthy-tablets.ts';
 import { CLIENT_DATABASE } from '../e2e/writing-client.ts';
 
@@ -52,7 +61,7 @@ const beSetting = (name: string, value: string): string =>
 const SESSION: readonly Question[] = [
   { sql: 'SELECT 1', values: '1' },
   ...each("SET time_zone = '+00:00'", 'SET query_timeout = 60', 'SET forward_to_leader = true', `USE ${QUOTED}`),
-  { sql: SEES_EVERYTHING, values: "is_role_in_session('root') is_role_in_session('db_admin')" },
+  { sql: SEES_EVERYTHING_SQL, values: "is_role_in_session('root') is_role_in_session('db_admin')" },
   { sql: 'KILL QUERY 999999' },
 ];
 
@@ -74,7 +83,7 @@ const TABLES: readonly Question[] = [
   { sql: replicasStatement(ORDERS, null), values: 'Status', forms: 'TabletId BackendId' },
   { sql: replicasStatement(ORDERS, new Set(['orders'])), values: 'Status' },
   { sql: `CREATE TABLE IF NOT EXISTS ${CLIENT_DATABASE}.thin (id BIGINT) PROPERTIES ("replication_num" = "1")` },
-  { sql: thinTablesStatement(10), values: 'TABLE_SCHEMA TABLE_NAME REPLICAS' },
+  { sql: lowReplicaTablesStatement(10), values: 'TABLE_SCHEMA TABLE_NAME REPLICAS' },
   ...each(
     `ALTER TABLE ${QUOTED}.\`thin\` RENAME \`thinner\``,
     `CREATE TABLE IF NOT EXISTS ${CLIENT_DATABASE}.thin (id BIGINT) PROPERTIES ("replication_num" = "1")`,
@@ -144,12 +153,12 @@ const SETTINGS: readonly Question[] = [
     values: 'NAME VALUE',
   },
   {
-    sql: beSettingsStatement(1000),
+    sql: changedBeSettingsStatement(1000),
     values: 'NAME VALUE DEFAULT',
     where: ['NAME', /^(local_library_dir|s3_compatible_fs_list|plugin_path|datacache_skip_read_factor|min_file_.*)$/],
   },
   {
-    sql: runningBeStatement(['sys_log_level', 'be_port', 'no_such']),
+    sql: mutableBeSettingsStatement(['sys_log_level', 'be_port', 'no_such']),
     values: 'NAME VALUE DEFAULT',
     forms: 'BE_ID',
     where: ['NAME', /^(sys_log_level|be_port|tablet_max_versions|streaming_load_max_mb|write_buffer_size)$/],
@@ -161,12 +170,12 @@ const someVariables = {
 } as const;
 const setGlobals = (...values: readonly (readonly [string, string | null])[]): Question[] => [
   ...each(...values.map(([name, value]) => setGlobalStatement(name, value))),
-  { sql: GLOBAL_VALUES, values: 'Variable_name Value', ...someVariables },
-  { sql: SESSION_VALUES, values: 'Variable_name Value Default_value Is_changed', ...someVariables },
+  { sql: SHOW_GLOBAL_VARIABLES, values: 'Variable_name Value', ...someVariables },
+  { sql: SHOW_VERBOSE_VARIABLES, values: 'Variable_name Value Default_value Is_changed', ...someVariables },
 ];
 
 const VARIABLES: readonly Question[] = [
-  { sql: SHOW_HIDDEN },
+  { sql: SHOW_HIDDEN_VARIABLES },
   ...setGlobals(['query_timeout', '600'], ['enable_profile', 'on'], ['sql_mode', 'pipes_as_concat,only_full_group_by']),
   ...setGlobals(['query_timeout', 'soon'], ['query_timeout', '0'], ['enable_profile', 'maybe'], ['time_zone', 'utc']),
   ...setGlobals(['query_timeout', null], ['enable_profile', null], ['sql_mode', null]),
@@ -174,7 +183,11 @@ const VARIABLES: readonly Question[] = [
 
 const USERS: readonly Question[] = [
   ...each(
-    ...userStatements({ user: DEPLOYER.user, identified: `WITH mysql_native_password AS '${HASH}'`, isShared: true }),
+    ...createUserStatements({
+      user: DEPLOYER.user,
+      identified: `WITH mysql_native_password AS '${HASH}'`,
+      isShared: true,
+    }),
     `CREATE USER '${DEPLOYER.user}' IDENTIFIED WITH mysql_native_password AS '${HASH}'`,
     `SET DEFAULT ROLE ALL TO '${DEPLOYER.user}'@'%'`,
   ),

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { approvalText } from '#deploy/run/approval-text.ts';
+import { encodeApproval } from '#deploy/run/approval-text.ts';
 import { Sandbox, type SandboxHost } from '../sandbox/sandbox.ts';
 import { Project } from './project.ts';
 
@@ -30,7 +30,7 @@ const wanted = (policy = '', more = '') =>
 async function approve(): Promise<string> {
   const { approval } = await project.run('plan');
   if (approval === null) throw new Error('nothing was planned');
-  return approvalText(approval);
+  return encodeApproval(approval);
 }
 
 const containers = (): string[] =>

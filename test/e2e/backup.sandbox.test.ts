@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { Manifest } from '#deploy/starrocks/backup/manifest.ts';
+import type { BackupManifest } from '#deploy/starrocks/backup/manifest.ts';
 import { program } from '../program.ts';
 import { type S3Server, startS3 } from '../sandbox/s3.ts';
 import { ArgvWatch } from './argv-watch.ts';
@@ -76,7 +76,7 @@ function runWith(
 const run = (command: string, ...options: readonly string[]) => runWith(KEYS, command, ...options);
 const backup = (...options: readonly string[]) => run('backup', ...options);
 
-const listed = async (): Promise<Manifest[]> => JSON.parse((await backup('--list', '--json')).stdout);
+const listed = async (): Promise<BackupManifest[]> => JSON.parse((await backup('--list', '--json')).stdout);
 
 it('says what it would copy, and that there is no backup yet', async () => {
   const { code, stdout } = await backup('--dry-run');

@@ -3,7 +3,7 @@ import { chmodSync, existsSync, mkdtempSync, readFileSync, renameSync, rmSync, w
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { readHistory } from '#deploy/run/history.ts';
+import { readRunHistory } from '#deploy/run/history.ts';
 import { program } from '../program.ts';
 import { Sandbox, type SandboxHost } from '../sandbox/sandbox.ts';
 import { Project } from './project.ts';
@@ -153,7 +153,7 @@ describe('a deploy that is cancelled while a machine is busy', () => {
   });
 
   it('is remembered by both machines: by the FE’s at once, by the busy one when it was done', async () => {
-    const { runs } = await readHistory(await project.prepare('status'));
+    const { runs } = await readRunHistory(await project.prepare('status'));
     expect(runs.map(({ mode, outcome, hosts }) => [mode, outcome, hosts])).toEqual([
       ['deploy', 'failed', ['127.0.0.161', '127.0.0.162']],
       ['deploy', 'changed', ['127.0.0.161', '127.0.0.162']],

@@ -14,7 +14,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join, relative, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { quote } from '#deploy/ssh/quote.ts';
+import { shellQuote } from '#deploy/ssh/quote.ts';
 import { program } from '../program.ts';
 import { Sandbox, type SandboxHost } from '../sandbox/sandbox.ts';
 import { independentTests } from '../story-runner.ts';
@@ -397,7 +397,7 @@ describe('an operator', () => {
   });
 
   it('types the password that the environment lacks, cancels a statement, and is led to a new leader', async () => {
-    const prompt = [process.execPath, ...program(), 'sql', ...reach()].map(quote).join(' ');
+    const prompt = [process.execPath, ...program(), 'sql', ...reach()].map(shellQuote).join(' ');
     const child = spawn('script', ['--quiet', '--return', '--command', prompt, '/dev/null'], {
       env: { ...without('STARROCKS_PASSWORD'), TERM: 'xterm' },
       stdio: ['pipe', 'pipe', 'inherit'],

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { $ } from 'zx';
-import type { Checked } from '#deploy/diagnose/checks.ts';
+import type { MachineCheck } from '#deploy/diagnose/checks.ts';
 import type { Diagnosis } from '#deploy/diagnose/diagnosis.ts';
-import { quote } from '#deploy/ssh/quote.ts';
+import { shellQuote } from '#deploy/ssh/quote.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import { type Lab, type LabHost, startLab, users } from '../lab/lab.ts';
@@ -53,7 +53,7 @@ describeInLab('the causes of trouble on real machines', () => {
       other.remove();
     }
   };
-  const doctor = (): Promise<Checked[]> =>
+  const doctor = (): Promise<MachineCheck[]> =>
     withoutSudo(async other => {
       const files = ['--cluster', join(other.folder, 'cluster.yaml'), '--generated', other.generated];
       const { stdout } = await $({
@@ -237,7 +237,7 @@ describeInLab('the causes of trouble on real machines', () => {
       const { text = '' } = logs.find(({ name }) => name === `${one.address}/starrocks-fe/container.log`) ?? {};
       // A real FE writes so much that its start is no longer among the last lines.
       const line = text.split('\n').findLast(said => said.includes(' INFO ')) ?? 'no line of the FE';
-      expect(await must(one, `docker logs starrocks-fe 2>&1 | grep -F -m 1 -e ${quote(line)}`)).toBe(line.trim());
+      expect(await must(one, `docker logs starrocks-fe 2>&1 | grep -F -m 1 -e ${shellQuote(line)}`)).toBe(line.trim());
     }
   });
 });

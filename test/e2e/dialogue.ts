@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { quote } from '#deploy/ssh/quote.ts';
+import { shellQuote } from '#deploy/ssh/quote.ts';
 
 interface Said {
   readonly code: number | null;
@@ -21,7 +21,7 @@ export function dialogue(
   answers: Readonly<Record<string, string>>,
   { cwd, env }: { readonly cwd: string; readonly env: Readonly<Record<string, string>> },
 ): Promise<Said> {
-  const command = words.map(quote).join(' ');
+  const command = words.map(shellQuote).join(' ');
   const child = spawn('script', ['--quiet', '--return', '--command', command, '/dev/null'], {
     ...{ cwd, stdio: ['pipe', 'pipe', 'inherit'] },
     // A job of a CI system is not asked.

@@ -1,5 +1,5 @@
 import { beforeAll, expect, it } from 'vitest';
-import { quote } from '#deploy/ssh/quote.ts';
+import { shellQuote } from '#deploy/ssh/quote.ts';
 import type { Machine } from './cluster.ts';
 
 /** An image that the machine has. */
@@ -23,8 +23,8 @@ ${more}`;
  */
 export function dockerContract(machine: () => Machine): void {
   const folder = () => machine().deployDir;
-  const docker = (...args: string[]) => machine().run(['docker', ...args].map(quote).join(' '));
-  const write = (file: string, text: string) => machine().run(`printf %s ${quote(text)} >${folder()}/${file}`);
+  const docker = (...args: string[]) => machine().run(['docker', ...args].map(shellQuote).join(' '));
+  const write = (file: string, text: string) => machine().run(`printf %s ${shellQuote(text)} >${folder()}/${file}`);
   const compose = (...args: string[]) => docker('compose', '--project-directory', folder(), ...args);
   const up = () => compose('up', '-d', '--no-deps', '--pull', 'never', 'starrocks-fe');
   const inspect = async (format: string) => (await docker('inspect', '--format', format, 'starrocks-fe')).stdout.trim();

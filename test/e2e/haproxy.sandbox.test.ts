@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { proxyFiles } from '#compiler/clients/proxy.ts';
+import { haproxyFiles } from '#compiler/clients/proxy.ts';
 import { killGroup } from '../sandbox/docker/container.ts';
 import { independentTests } from '../story-runner.ts';
 import { cluster, host } from '../unit/compiler/back/sample.ts';
@@ -52,7 +52,7 @@ const knowNames = (lines: string): void => writeFileSync(join(folder, 'hosts'), 
 /** The proxy knows no names but those of `knowNames`. */
 function startProxy(frontends: readonly string[], names = ''): void {
   const own = host(PROXY, { proxy: { address: null, port: 3306, http_port: 8080, hosts: [PROXY] } });
-  for (const file of proxyFiles(cluster({ hosts: frontends.map(address => host(address)) }), own))
+  for (const file of haproxyFiles(cluster({ hosts: frontends.map(address => host(address)) }), own))
     writeFileSync(join(folder, basename(file.path)), file.text.replace('inter 5s', 'inter 200ms'));
   knowNames(names);
   writeFileSync(join(folder, 'nsswitch.conf'), 'hosts: files\n');

@@ -5,8 +5,8 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import type { OnProgress } from '#deploy/run/contract.ts';
-import { Machines } from '#deploy/run/fleet.ts';
-import { stoppedBy } from '#deploy/world/operation.ts';
+import { ClusterMachines } from '#deploy/run/fleet.ts';
+import { serviceStoppedBy } from '#deploy/world/operation.ts';
 import { ask } from '../faults/ask.ts';
 import { observed } from '../faults/lab-sample.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
@@ -79,13 +79,13 @@ describeInLab('a cluster that changes', () => {
    */
   const deployAfter = async (begin: () => Promise<unknown>, onProgress?: OnProgress): Promise<RunReport> => {
     let begun: Promise<unknown> | undefined;
-    const real = Machines.prototype.run;
-    const spy = vi.spyOn(Machines.prototype, 'run').mockImplementation(async function (
-      this: Machines,
+    const real = ClusterMachines.prototype.run;
+    const spy = vi.spyOn(ClusterMachines.prototype, 'run').mockImplementation(async function (
+      this: ClusterMachines,
       operation,
       then,
     ) {
-      if (stoppedBy(operation) !== null) begun ??= begin();
+      if (serviceStoppedBy(operation) !== null) begun ??= begin();
       await begun;
       return real.call(this, operation, then);
     });

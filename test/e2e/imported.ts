@@ -1,20 +1,20 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Written } from '#compiler/import/write.ts';
-import { lookAt } from '#deploy/cli/commands/look.ts';
-import { clusterYaml } from '#deploy/look/cluster-yaml.ts';
+import type { ImportSuccess } from '#compiler/import/write.ts';
+import { inspectCluster } from '#deploy/cli/commands/look.ts';
+import { importRunningCluster } from '#deploy/look/cluster-yaml.ts';
 import type { LabHost } from '../lab/lab.ts';
 import type { Cluster } from './cluster.ts';
 
 /** Returns the cluster.yaml that `import --from` writes for the cluster that runs on these machines. */
-export async function imported(cluster: Cluster<LabHost>, known: string): Promise<Written> {
+export async function imported(cluster: Cluster<LabHost>, known: string): Promise<ImportSuccess> {
   const { project } = cluster;
   const knownHosts = join(project.folder, 'known_hosts');
   await writeFile(knownHosts, known);
   const ssh = { user: 'root', port: 22 };
-  const { cluster: found, machines } = await lookAt(cluster.host(0).address, {
+  const { cluster: found, machines } = await inspectCluster(cluster.host(0).address, {
     ...{ user: 'root', ssh: true, sshUser: ssh.user, sshPort: ssh.port, knownHosts },
     identity: project.keepKey(),
   });
-  return clusterYaml(found, machines, ssh);
+  return importRunningCluster(found, machines, ssh);
 }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Statements } from '#deploy/verify/interruption.ts';
+import type { StatementStats } from '#deploy/verify/interruption.ts';
 import type { SandboxHost } from '../sandbox/sandbox.ts';
 import { noticedBy } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
@@ -51,7 +51,7 @@ it('costs no row that was acknowledged meanwhile, and the table of those rows is
   for (const { tried = 0, failed = 0 } of [
     interruption?.inserts ?? {},
     interruption?.loads ?? {},
-  ] as Partial<Statements>[])
+  ] as Partial<StatementStats>[])
     expect(tried).toBeGreaterThan(failed);
   expect(await database()).toEqual([]);
   // As a run that was killed leaves it.

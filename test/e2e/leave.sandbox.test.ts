@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { readHistory } from '#deploy/run/history.ts';
+import { readRunHistory } from '#deploy/run/history.ts';
 import type { SandboxHost } from '../sandbox/sandbox.ts';
 import { titlesOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
@@ -132,7 +132,7 @@ describe('a cluster of five machines', () => {
   it('drops what has lost its machine by SQL alone, once the leader has not heard of it', async () => {
     declare([1, 2, 3, 4]);
     await cluster.deploy();
-    const history = async () => (await readHistory(await cluster.project.prepare('status'))).runs;
+    const history = async () => (await readRunHistory(await cluster.project.prepare('status'))).runs;
     const before = (await history()).length;
     await host(4).kill();
     declare([1, 2, 3]);
@@ -174,7 +174,7 @@ describe('a cluster of five machines', () => {
   });
 
   it('is remembered by those that stay, what was done to those that left as well', async () => {
-    const { runs } = await readHistory(await cluster.project.prepare('status'));
+    const { runs } = await readRunHistory(await cluster.project.prepare('status'));
     const left = runs.filter(({ steps }) =>
       steps.some(step => step.title === `stop starrocks-fe on ${host(0).address}`),
     );

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { exitCode } from '#deploy/cli/terminal-options.ts';
-import { terminal } from '#deploy/report/terminal.ts';
+import { exitCodeOfReport } from '#deploy/cli/terminal-options.ts';
+import { runLog } from '#deploy/report/terminal.ts';
 import { hasChanges } from '#deploy/report/verdict.ts';
 import { codesOf, column, laterOf, problemsOf, titlesOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
@@ -28,11 +28,11 @@ describe('a cluster with two replicas of each tablet', () => {
     declare(3, '25');
     const before = await cluster.containers();
     const report = await cluster.run('deploy');
-    expect([report.outcome, exitCode(report), problemsOf(report)]).toEqual(['differs', 2, []]);
+    expect([report.outcome, exitCodeOfReport(report), problemsOf(report)]).toEqual(['differs', 2, []]);
     expect(titlesOf(report)).toContain(`start starrocks-be on ${stopped.address}`);
     expect(await cluster.touchedSince(before)).toEqual([`${stopped.address} starrocks-be`]);
     expect(laterOf(report)).toEqual(later(0, 1));
-    expect(terminal(report, 'never')).toContain('Write `allow_outage: true` into cluster.yaml');
+    expect(runLog(report, 'never')).toContain('Write `allow_outage: true` into cluster.yaml');
     expect([0, 1, 2].map(index => confOf(index).includes('25'))).toEqual([false, false, true]);
   });
 
@@ -70,7 +70,7 @@ describe('a cluster with two replicas of each tablet', () => {
     const plan = await cluster.run('plan');
     expect([plan.outcome, codesOf(plan), hasChanges(plan)]).toEqual(['refused', ['E_MEMORY'], true]);
     const report = await cluster.run('deploy');
-    expect([report.outcome, exitCode(report), codesOf(report), laterOf(report)]).toEqual([
+    expect([report.outcome, exitCodeOfReport(report), codesOf(report), laterOf(report)]).toEqual([
       'failed',
       1,
       ['E_MEMORY'],

@@ -1,5 +1,5 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import type { Container, HostWorld, World } from '#deploy/world/world.ts';
+import type { Container, ObservedMachine, World } from '#deploy/world/world.ts';
 
 /**
  * Returns the part of a world that world/operation.ts predicts, in a form that makes the model's `now`, `new` and `pulled`
@@ -74,7 +74,7 @@ function rowsOf({ cluster }: World): unknown {
   };
 }
 
-function machineOf(machine: HostWorld, before: HostWorld | null, id: string | null): unknown {
+function machineOf(machine: ObservedMachine, before: ObservedMachine | null, id: string | null): unknown {
   const ours = (cluster: string | null): string | null => (cluster !== null && cluster === id ? 'ours' : cluster);
   const { fe } = machine;
   return {
@@ -115,7 +115,7 @@ function machineOf(machine: HostWorld, before: HostWorld | null, id: string | nu
   };
 }
 
-function containerOf(container: Container, before: HostWorld | null): unknown {
+function containerOf(container: Container, before: ObservedMachine | null): unknown {
   const { service, digest, image, state } = container;
   // The planner uses only these mounts, not the env file, scripts and logs.
   const mounts = sorted(

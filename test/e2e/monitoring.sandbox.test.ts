@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import { alertRules } from '#compiler/monitoring/alert-rules.ts';
-import { MONITORING } from '#compiler/monitoring/paths.ts';
+import { MONITORING_PATHS } from '#compiler/monitoring/paths.ts';
 import { bootstrap, type Machine, openSite, type Site, until } from '../stand-in/machine.ts';
 import { describeWithPrometheus, Prometheus } from './prometheus.ts';
 
@@ -37,7 +37,7 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
     site = await openSite(190, '4.1.8', { STANDIN_TABLETS: '60' });
     [one, two, three, leaving] = [site.machine(1), site.machine(2), site.machine(3), site.machine(4)];
     writeMonitoring([one, two, three]);
-    prometheus = new Prometheus(join(folder, MONITORING.config), one.address);
+    prometheus = new Prometheus(join(folder, MONITORING_PATHS.config), one.address);
     await bootstrap(site, 3);
     for (const machine of [one, two, three, leaving]) {
       machine.start('be');
@@ -55,7 +55,7 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
     const hosts = machines.map(({ address }) => `  - ${address}\n`).join('');
     const text = `cluster: sandbox\nstarrocks: { version: 4.1.8 }\nmaster_host: ${machines[0]?.address}\nhosts:\n${hosts}`;
     const { files } = compile({ file: 'cluster.yaml', text, previous: null });
-    for (const path of Object.values(MONITORING)) {
+    for (const path of Object.values(MONITORING_PATHS)) {
       mkdirSync(dirname(join(folder, path)), { recursive: true });
       writeFileSync(join(folder, path), hastened(files?.get(path)?.text ?? ''));
     }
@@ -86,7 +86,7 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
   }
 
   const panelsOf = (file: 'overview' | 'nodes'): readonly Panel[] =>
-    JSON.parse(readFileSync(join(folder, MONITORING[file]), 'utf8')).panels;
+    JSON.parse(readFileSync(join(folder, MONITORING_PATHS[file]), 'utf8')).panels;
   async function shownBy(title: string): Promise<string | undefined> {
     const panel = panelsOf('overview').find(candidate => candidate.title === title);
     return (await prometheus.query(panel?.targets[0]?.expr ?? ''))[0]?.value[1];

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { quote } from '#deploy/ssh/quote.ts';
+import { shellQuote } from '#deploy/ssh/quote.ts';
 import { program } from '../program.ts';
 import { ArgvWatch } from './argv-watch.ts';
 import { codesOf, QUERY_PORT } from './cluster.ts';
@@ -40,7 +40,7 @@ function change(old: string, wanted: string, answer?: string): Promise<{ code: n
   const { project } = cluster;
   const files = ['--generated', project.generated, '--cluster', join(project.folder, 'cluster.yaml')];
   const words = [process.execPath, ...program(), 'password', ...files, '--identity', project.keepKey()];
-  const inTerminal = ['script', '--quiet', '--return', '--command', words.map(quote).join(' '), '/dev/null'];
+  const inTerminal = ['script', '--quiet', '--return', '--command', words.map(shellQuote).join(' '), '/dev/null'];
   const [command = '', ...args] = answer === undefined ? words : inTerminal;
   const child = spawn(command, args, {
     env: { PATH: process.env['PATH'], USER: 'ada', STARROCKS_PASSWORD: old, STARROCKS_PASSWORD_NEW: wanted },

@@ -8,7 +8,7 @@ import { runVerb, type VerbInput } from '#deploy/dispatch.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import type { OnProgress } from '#deploy/run/contract.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
-import { prepare, type RunInput } from '#deploy/run/start.ts';
+import { prepareRun, type RunInput } from '#deploy/run/start.ts';
 
 /** A person's clone: a cluster.yaml, what it compiles to, and runs from there. */
 export class Project {
@@ -80,7 +80,7 @@ export class Project {
     onProgress: OnProgress = () => undefined,
     signal: AbortSignal = new AbortController().signal,
   ): Promise<RunOptions> {
-    return prepare(this.#input(mode, input), this.env, onProgress, signal);
+    return prepareRun(this.#input(mode, input), this.env, onProgress, signal);
   }
 
   #input(mode: RunInput['mode'], input: Partial<VerbInput>): VerbInput {

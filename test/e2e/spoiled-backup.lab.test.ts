@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { exitCode } from '#deploy/cli/terminal-options.ts';
+import { exitCodeOfReport } from '#deploy/cli/terminal-options.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
@@ -30,7 +30,7 @@ describeInLab('a spoilt backup never ends with exit code 0', () => {
   /** @returns the name of the backup */
   const backUp = async (): Promise<string> => {
     const report = await cluster.run('backup');
-    expect([exitCode(report), problemsOf(report)], told(report)).toEqual([0, []]);
+    expect([exitCodeOfReport(report), problemsOf(report)], told(report)).toEqual([0, []]);
     return /\d{8}T\d{6}Z/.exec(report.headline ?? '')?.[0] ?? '';
   };
 
@@ -63,7 +63,7 @@ describeInLab('a spoilt backup never ends with exit code 0', () => {
     [older, newer] = [await backUp(), await backUp()];
     snapshot = (await sql('SHOW BACKUP FROM sales'))[0]?.['SnapshotName'] ?? '';
     const status = await cluster.run('status');
-    expect(exitCode(status), told(status)).toBe(0);
+    expect(exitCodeOfReport(status), told(status)).toBe(0);
   });
 
   it.each([
@@ -73,11 +73,11 @@ describeInLab('a spoilt backup never ends with exit code 0', () => {
   ])('without %s, a restore begins nothing and names the older backup', async (_, files) => {
     const bringBack = s3.lose(new RegExp(`__ss_${snapshot}/.*${files}`));
     const restored = await cluster.project.restore('sales.orders');
-    expect([exitCode(restored), restored.problems]).toMatchObject([1, [{ code: 'E_ROWS_LOST' }]]);
+    expect([exitCodeOfReport(restored), restored.problems]).toMatchObject([1, [{ code: 'E_ROWS_LOST' }]]);
     expect(told(restored)).toMatch(new RegExp(`${newer} is damaged: in sales.orders, .* is missing.*--from ${older}`));
     expect(await sql('SHOW RESTORE FROM sales')).toEqual([]);
     const status = await cluster.run('status');
-    expect([exitCode(status), told(status)]).toEqual([2, expect.stringContaining(`${newer}, is damaged`)]);
+    expect([exitCodeOfReport(status), told(status)]).toEqual([2, expect.stringContaining(`${newer}, is damaged`)]);
     bringBack();
     s3.lose(/damaged\.json/);
   });
@@ -85,9 +85,9 @@ describeInLab('a spoilt backup never ends with exit code 0', () => {
   it('without its manifest, it is named, and the next backup keeps the older one in its place', async () => {
     s3.lose(new RegExp(String.raw`${newer}/manifest\.json`));
     const status = await cluster.run('status');
-    expect([exitCode(status), told(status)]).toEqual([2, expect.stringContaining('manifest.json is missing')]);
+    expect([exitCodeOfReport(status), told(status)]).toEqual([2, expect.stringContaining('manifest.json is missing')]);
     const next = await cluster.run('backup');
-    expect([exitCode(next), told(next)]).toEqual([1, expect.stringContaining(`${newer} is damaged`)]);
+    expect([exitCodeOfReport(next), told(next)]).toEqual([1, expect.stringContaining(`${newer} is damaged`)]);
     expect(kept()).toEqual([older, expect.any(String)]);
   });
 
@@ -96,7 +96,7 @@ describeInLab('a spoilt backup never ends with exit code 0', () => {
     await cluster.wipe();
     await foundCluster(1);
     const status = await cluster.run('status');
-    expect([exitCode(status), status.findings], told(status)).toMatchObject([
+    expect([exitCodeOfReport(status), status.findings], told(status)).toMatchObject([
       2,
       [{ kind: 'no-new-backup', found: 'none' }],
     ]);

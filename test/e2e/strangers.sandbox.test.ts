@@ -2,9 +2,9 @@ import { cpSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs
 import { join } from 'node:path';
 import { createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type LookOptions, lookAt } from '#deploy/cli/commands/look.ts';
-import { assess } from '#deploy/look/assessment.ts';
-import { type Drift, driftIssue, drifts } from '#deploy/report/drift-issue.ts';
+import { inspectCluster, type LookOptions } from '#deploy/cli/commands/look.ts';
+import { assessCluster } from '#deploy/look/assessment.ts';
+import { type DriftRow, driftIssue, driftRows } from '#deploy/report/drift-issue.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import type { RunInput } from '#deploy/run/start.ts';
 import { Sandbox, type SandboxHost } from '../sandbox/sandbox.ts';
@@ -72,7 +72,7 @@ async function startUndeclared(index: number): Promise<void> {
   await compose(index, folder);
 }
 
-const told = (all: readonly Drift[], where: string): string[] =>
+const told = (all: readonly DriftRow[], where: string): string[] =>
   all.filter(one => one.where === where).map(one => one.what);
 
 const containers = (): string[] =>
@@ -100,7 +100,7 @@ async function look(): Promise<RunReport> {
 describe('look', () => {
   /** A person who has no cluster.yaml: an address, a password, and an SSH key. */
   const looked = (more: Partial<LookOptions> = {}) =>
-    lookAt(address(1), {
+    inspectCluster(address(1), {
       ...{ user: 'root', ssh: true, sshUser: 'root', sshPort: host(0).sshPort },
       ...{ identity: project.keepKey(), knownHosts: join(project.folder, 'known_hosts') },
       ...more,
@@ -118,7 +118,7 @@ describe('look', () => {
   it('tells of members, machines and settings what one FE and SSH show, and changes nothing', async () => {
     const before = machines();
     const { cluster, machines: seen } = await looked();
-    const { machines: states, findings, unseen } = assess(cluster, seen);
+    const { machines: states, findings, unseen } = assessCluster(cluster, seen);
     expect(states.map(one => [one.address, one.fe !== null, one.nodes?.alive])).toEqual(
       [0, 1, 2].map(index => [address(index), true, 1]),
     );
@@ -136,9 +136,9 @@ describe('look', () => {
 
   it('is useful without SSH, and says what it could not see', async () => {
     const { cluster, machines: none } = await looked({ ssh: false });
-    expect(assess(cluster, none).machines).toHaveLength(3);
+    expect(assessCluster(cluster, none).machines).toHaveLength(3);
     const { machines: refused } = await looked({ sshUser: 'root', knownHosts: 'missing' });
-    expect(assess(cluster, refused).unseen).toEqual([
+    expect(assessCluster(cluster, refused).unseen).toEqual([
       { what: expect.stringContaining('the machines themselves'), why: expect.stringContaining('not in known_hosts') },
     ]);
   });
@@ -149,7 +149,7 @@ describe('drift', () => {
 
   it('is none of a cluster as it was deployed', async () => {
     const report = await look();
-    expect([report.outcome, drifts(report)]).toEqual(['converged', []]);
+    expect([report.outcome, driftRows(report)]).toEqual(['converged', []]);
   });
 
   it('names nodes and a container that nobody declared, and a label that somebody changed', async () => {
@@ -158,7 +158,7 @@ describe('drift', () => {
     await sql(`ALTER SYSTEM MODIFY BACKEND "${address(0)}:9050" SET ("labels.location" = "rack:elsewhere")`);
     await startUndeclared(1);
     const report = await look();
-    const all = drifts(report);
+    const all = driftRows(report);
     expect(report.outcome).toBe('differs');
     expect(told(all, `${address(3)}:9050`)).toEqual([
       expect.stringMatching(/^stranger: expected not in cluster\.yaml, found a registered BE, Alive false\. Add it/),
@@ -182,7 +182,7 @@ describe('drift', () => {
     await host(2).closeSsh();
     const report = await look();
     await host(2).openSsh();
-    expect(told(drifts(report), address(2))).toEqual([expect.stringMatching(/ cannot be reached over SSH: /)]);
+    expect(told(driftRows(report), address(2))).toEqual([expect.stringMatching(/ cannot be reached over SSH: /)]);
     const body = driftIssue(report, before, '2026-01-02T00:00:00.000Z')?.body ?? '';
     expect(body).toMatch(new RegExp(`\\| 🆕 ${address(2)} \\|`));
     expect(body).toContain(`| ${address(3)}:9050 | stranger: `);

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { $ } from 'zx';
-import { quote } from '#deploy/ssh/quote.ts';
+import { shellQuote } from '#deploy/ssh/quote.ts';
 import { program } from '../program.ts';
 import { keyPair } from '../sandbox/key-pair.ts';
 import { Sandbox } from '../sandbox/sandbox.ts';
@@ -33,7 +33,7 @@ const onTerminal = (...args: string[]): Promise<Ran> => answering(null, ...args)
 
 const inTerminal = (args: readonly string[]): string[] => [
   ...['script', '--quiet', '--return', '--command'],
-  ...[words(args).map(quote).join(' '), '/dev/null'],
+  ...[words(args).map(shellQuote).join(' '), '/dev/null'],
 ];
 
 /** Does the same, with a person who types this line when a question appears. */

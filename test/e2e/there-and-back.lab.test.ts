@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { lowestWayBack } from '#compiler/releases/path.ts';
+import { lowestDowngradeTarget } from '#compiler/releases/path.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { storyReleases } from '../lab/real-images.ts';
 import { titlesOf } from './cluster.ts';
@@ -28,7 +28,7 @@ describeInLab('a change of release while a client writes', () => {
     await expectRelease(cluster, newer);
   });
 
-  if (lowestWayBack(older, newer) === null) goesBack(() => cluster, older);
+  if (lowestDowngradeTarget(older, newer) === null) goesBack(() => cluster, older);
 
   it('leaves every acknowledged row on all replicas', async () => {
     expect(await (await cluster.client()).end()).toEqual({ lost: 0, differing: 0 });

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { review as reviewed } from '#deploy/review/review.ts';
+import { reviewChange } from '#deploy/review/review.ts';
 import { GitHubServer } from '../github/server.ts';
 import { program } from '../program.ts';
 import { Sandbox } from '../sandbox/sandbox.ts';
@@ -122,7 +122,7 @@ describe('an edit that a deploy refuses', () => {
       // Ports that were assigned once stay, so start from the same cluster.json.
       writeFileSync(compiled(), JSON.stringify(base));
       project.compile(edit(alone()));
-      const review = reviewed({ base, head: cluster(), baseFiles: new Map(), headFiles: new Map() });
+      const review = reviewChange({ base, head: cluster(), baseFiles: new Map(), headFiles: new Map() });
       expect(review.problems).not.toEqual([]);
       // The machine knows the repository by name, but this test has none.
       const expected = review.problems.map(one => ({ ...one, message: one.message.replace('this repo', 'no repo') }));

@@ -2,13 +2,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { vi } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { leavingHosts } from '#deploy/repository/leaving-hosts.ts';
-import { oldLocations } from '#deploy/repository/old-locations.ts';
-import { Machines } from '#deploy/run/fleet.ts';
-import { run } from '#deploy/run/run.ts';
+import { findLeavingHosts } from '#deploy/repository/leaving-hosts.ts';
+import { findRemovedLocations } from '#deploy/repository/old-locations.ts';
+import { ClusterMachines } from '#deploy/run/fleet.ts';
+import { executeRun } from '#deploy/run/run.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
 import type { Operation } from '#deploy/world/operation.ts';
-import { outcomes } from '#deploy/world/operation.ts';
+import { operationOutcomes } from '#deploy/world/operation.ts';
 import type { World } from '#deploy/world/world.ts';
 import { patience } from '../lab/real-images.ts';
 import { modelView } from './model-view.ts';
@@ -41,9 +41,12 @@ export async function traced(
   const trace: Traced[] = [];
   const { cluster } = options.desired;
   let world = await lookAtAll(options);
-  const real = Machines.prototype.run;
+  const real = ClusterMachines.prototype.run;
   let turn: Promise<unknown> = Promise.resolve();
-  const spy = vi.spyOn(Machines.prototype, 'run').mockImplementation(function (this: Machines, operation) {
+  const spy = vi.spyOn(ClusterMachines.prototype, 'run').mockImplementation(function (
+    this: ClusterMachines,
+    operation,
+  ) {
     const mine = turn.then(async () => {
       const [failure] = await Promise.all([
         real.call(this, operation, 'more').then(
@@ -52,7 +55,7 @@ export async function traced(
         ),
         meanwhile(operation),
       ]);
-      const { done, cutOff } = outcomes(operation, cluster, world);
+      const { done, cutOff } = operationOutcomes(operation, cluster, world);
       const look = failure === null ? this.observe.bind(this) : () => lookAtAll(options);
       const allowed = failure === null ? [done] : [done, ...cutOff];
       const { after, deviations } = await rest(cluster, look, touched(this, operation), world, allowed);
@@ -64,7 +67,7 @@ export async function traced(
     return mine;
   });
   try {
-    const report = await run(options);
+    const report = await executeRun(options);
     const end = modelView(cluster, await lookAtAll(options), world);
     // Nobody observes nodes that have left.
     const deviations = differences(modelView(cluster, world, world), end).filter(one => !one.endsWith(GONE));
@@ -77,19 +80,19 @@ export async function traced(
 
 /** Uses its own connections, so that it also sees machines that the run has not locked. Asks a busy one again. */
 async function lookAtAll(options: RunOptions, again = 3): Promise<World> {
-  const machines = new Machines(options);
+  const machines = new ClusterMachines(options);
   try {
     const seen = await machines.connect();
     if (again > 0 && Object.values(seen.hosts).some(answer => !answer.known)) return lookAtAll(options, again - 1);
-    const old_locations = await oldLocations(options.generated, options.desired.cluster, seen);
-    const leaving = await leavingHosts(options.generated, options.desired.cluster, seen);
+    const old_locations = await findRemovedLocations(options.generated, options.desired.cluster, seen);
+    const leaving = await findLeavingHosts(options.generated, options.desired.cluster, seen);
     return await machines.follow({ ...seen, old_locations }, leaving);
   } finally {
     await machines.close();
   }
 }
 
-function touched(machines: Machines, operation: Operation): string[] {
+function touched(machines: ClusterMachines, operation: Operation): string[] {
   const about = operation.kind === 'sql' ? operation.statement : operation;
   return 'host' in about && machines.locked.has(about.host) ? [about.host] : [];
 }
@@ -97,7 +100,7 @@ function touched(machines: Machines, operation: Operation): string[] {
 /** Waits until the world is one of the allowed ones. */
 async function rest(
   desired: ClusterJson,
-  look: Machines['observe'],
+  look: ClusterMachines['observe'],
   machines: readonly string[],
   before: World,
   allowed: readonly World[],

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { quote } from '#deploy/ssh/quote.ts';
+import { shellQuote } from '#deploy/ssh/quote.ts';
 import type { LabHost } from './lab.ts';
 
 /** Ends the hardship. */
@@ -27,7 +27,7 @@ export function losePackets(host: LabHost): Promise<Relief> {
 export async function delayPackets(host: LabHost, { least, most }: Milliseconds): Promise<Relief> {
   const queue = 1;
   const script = await readFile(join(import.meta.dirname, 'delay.py'), 'utf8');
-  const process = await must(host, `/usr/bin/python3 -c ${quote(script)} ${queue} ${least} ${most}`);
+  const process = await must(host, `/usr/bin/python3 -c ${shellQuote(script)} ${queue} ${least} ${most}`);
   // Not on the way out: Linux lets a connection have few packets that have not left the machine.
   const rule = `INPUT ! -i lo -j NFQUEUE --queue-num ${queue} --queue-bypass`;
   await must(host, `iptables -w -A ${rule}`);

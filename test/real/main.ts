@@ -8,7 +8,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { seriesOf } from '#compiler/releases/order.ts';
-import { RECOMMENDED } from '#compiler/releases/release-table.ts';
+import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { RECORDED_RELEASE } from '../contract/record.ts';
 import { labAvailable, labRoot } from '../lab/available.ts';
 import { REAL_RUN_VARIABLE, type RealRun } from '../lab/real-images.ts';
@@ -28,7 +28,7 @@ const { values, positionals } = parseArgs({
   },
   allowPositionals: true,
 });
-const release = values.release ?? RECOMMENDED;
+const release = values.release ?? RECOMMENDED_RELEASE;
 const next = values.next || null;
 const source = values.images === undefined ? null : resolve(values.images);
 

@@ -4,20 +4,20 @@
  */
 import { styleText } from 'node:util';
 import { Command } from 'commander';
-import { commandLine } from '#compiler/command/npm-flags.ts';
-import { RECOMMENDED } from '#compiler/releases/release-table.ts';
+import { argumentsWithNpmFlags } from '#compiler/command/npm-flags.ts';
+import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { DeployError } from '#deploy/error.ts';
 import { nodeTable } from '#deploy/report/node-table.ts';
 import { problemText } from '#deploy/report/problem-text.ts';
 import { liveProgress, type ProgressView, plainProgress } from '#deploy/report/progress.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { verdict } from '#deploy/report/verdict.ts';
-import { telling } from '#deploy/run/telling.ts';
+import { runVerdict } from '#deploy/report/verdict.ts';
+import { trackProgress } from '#deploy/run/telling.ts';
 import { Project } from '../e2e/project.ts';
 import { freePlace, Sandbox } from './sandbox.ts';
 
 const program = new Command('start').option('--keep', 'leave the cluster up until Ctrl-C');
-const { keep } = program.parse(commandLine(program), { from: 'user' }).opts<{ keep?: boolean }>();
+const { keep } = program.parse(argumentsWithNpmFlags(program), { from: 'user' }).opts<{ keep?: boolean }>();
 const { stdout } = process;
 const colour = stdout.isTTY && !process.env['NO_COLOR'] ? 'always' : 'never';
 const write = (text: string) => void stdout.write(text);
@@ -35,7 +35,7 @@ async function deploy(project: Project): Promise<RunReport> {
   const progress = view();
   const ticking = setInterval(() => progress.tick(), 200);
   const shown = new Set<string>();
-  const tell = telling(progress);
+  const tell = trackProgress(progress);
   try {
     const report = await project.run('deploy', {}, event => {
       // Steps stay on the screen; waits disappear when they are over.
@@ -51,7 +51,7 @@ async function deploy(project: Project): Promise<RunReport> {
       tell(event);
     });
     progress.done();
-    write(`${verdict(report)}\n`);
+    write(`${runVerdict(report)}\n`);
     for (const problem of report.problems) write(`${problemText(problem, colour)}\n`);
     if (report.outcome !== 'changed')
       throw new Error(
@@ -108,7 +108,7 @@ async function main(): Promise<void> {
   if (place.shift > 0)
     write(`Another program uses a port of StarRocks here, so this cluster has others: ${port} for MySQL.\n`);
   const sandbox = await Sandbox.start({
-    version: RECOMMENDED,
+    version: RECOMMENDED_RELEASE,
     hosts: 3,
     env: { STANDIN_START_MS: '800' },
     hidesOthers: true,

@@ -1,6 +1,6 @@
 import { appendFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { countRows, hasRows, sendRowStatement } from '#deploy/starrocks/row-statements.ts';
+import { countWrittenRows, hasWriteCheckDatabase, sendWriteCheckStatement } from '#deploy/starrocks/row-statements.ts';
 import { replicasOf } from '../e2e/writing-client.ts';
 import { bootstrap, type Machine, openSite, type Row, type Site, until } from './machine.ts';
 
@@ -63,11 +63,11 @@ describe('BEs of one FE', () => {
     }
     for (const machine of machines) await untilAlive(machine);
     const [late] = machines;
-    await sendRowStatement(sql, { kind: 'createRows', replicas: 3, backends: 3 }, 'root');
-    await sendRowStatement(sql, { kind: 'writeRow', number: 1 }, 'root');
+    await sendWriteCheckStatement(sql, { kind: 'createRows', replicas: 3, backends: 3 }, 'root');
+    await sendWriteCheckStatement(sql, { kind: 'writeRow', number: 1 }, 'root');
     await late.stop('be');
     await until('it is called dead', async () => (await row(late))['Alive'] === 'false');
-    await sendRowStatement(sql, { kind: 'writeRow', number: 2 }, 'root');
+    await sendWriteCheckStatement(sql, { kind: 'writeRow', number: 2 }, 'root');
     const replicas = async () => {
       const found = await fe.sql(replicasOf('starrocks_ha_write_check', 'acknowledged'));
       return found.map(({ MAX_VERSION, NUM_ROW }) => `version ${MAX_VERSION}, ${NUM_ROW} rows`);
@@ -85,8 +85,8 @@ describe('BEs of one FE', () => {
 
   it('make a table only if there are as many as it has replicas, and take its rows while most of these are up', async () => {
     const [one, two] = [site.machine(1), site.machine(2)];
-    const create = () => sendRowStatement(sql, { kind: 'createRows', replicas: 2, backends: 2 }, 'root');
-    const write = (number: number) => sendRowStatement(sql, { kind: 'writeRow', number }, 'root');
+    const create = () => sendWriteCheckStatement(sql, { kind: 'createRows', replicas: 2, backends: 2 }, 'root');
+    const write = (number: number) => sendWriteCheckStatement(sql, { kind: 'writeRow', number }, 'root');
     one.start('be');
     await addBackend(one);
     await untilAlive(one);
@@ -96,17 +96,17 @@ describe('BEs of one FE', () => {
     await untilAlive(two);
     await create();
     for (const number of [1, 2, 2, 3]) await write(number);
-    expect([await countRows(sql, 'inserts', 3), await countRows(sql, 'inserts', 2), await hasRows(sql)]).toEqual([
-      3,
-      2,
-      true,
-    ]);
+    expect([
+      await countWrittenRows(sql, 'inserts', 3),
+      await countWrittenRows(sql, 'inserts', 2),
+      await hasWriteCheckDatabase(sql),
+    ]).toEqual([3, 2, true]);
     await two.stop('be');
     await until('it is called dead', async () => (await row(two))['Alive'] === 'false');
     await expect(write(4)).rejects.toThrow('Tablet lost replicas');
-    expect(await countRows(sql, 'inserts', 4)).toBe(3);
-    await sendRowStatement(sql, { kind: 'dropRows' }, 'root');
-    expect(await hasRows(sql)).toBe(false);
+    expect(await countWrittenRows(sql, 'inserts', 4)).toBe(3);
+    await sendWriteCheckStatement(sql, { kind: 'dropRows' }, 'root');
+    expect(await hasWriteCheckDatabase(sql)).toBe(false);
   });
 
   it('go at once when dropped, run on, and come back under another id', async () => {

@@ -3,7 +3,7 @@ import { appendFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { login } from '#deploy/starrocks/login.ts';
+import { logInToFe } from '#deploy/starrocks/login.ts';
 import { bootstrap, leaderOf, type Machine, openSite, type Site, until } from './machine.ts';
 
 let site: Site;
@@ -53,7 +53,7 @@ it('takes TLS with a keystore, also from the deploy', async () => {
     new Promise((resolve, reject) => {
       const socket = connect(9030, one.address, () => resolve(socket)).once('error', reject);
     });
-  const { sql } = await login({ connect: dial, user: 'root', password: null, timeoutMs: 20_000 });
+  const { sql } = await logInToFe({ connect: dial, user: 'root', password: null, timeoutMs: 20_000 });
   expect((await sql.query('SHOW FRONTENDS')).map(row => row['IP'])).toEqual([one.address]);
   sql.close();
 });

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { parse } from 'yaml';
-import { SERIES } from '#compiler/releases/release-table.ts';
+import { RELEASE_SERIES } from '#compiler/releases/release-table.ts';
 import { VERB_NAMES } from '#deploy/verbs.ts';
 import { CHOICES } from '../check/verbs-table.ts';
 import { type Job, parseWorkflow, type Step, type Workflow, type Yaml } from './workflow-file.ts';
@@ -316,7 +316,7 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
     jobsOf(context)
       .filter(({ name }) => name === 'nightly.yml/starrocks')
       .filter(({ job }) => {
-        const newest = SERIES.filter(series => series.maintained).map(series => series.newest);
+        const newest = RELEASE_SERIES.filter(series => series.maintained).map(series => series.newest);
         const pairs = newest.map((release, at) => ({ release, next: newest[at + 1] ?? '' }));
         return !isDeepStrictEqual(job.strategy?.matrix['pair'], pairs);
       })

@@ -1,21 +1,21 @@
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { type Fault, possible, strike, type Truth } from '#deploy/prove/fault.ts';
+import { type GroundTruth, injectFault, possibleFaults, type SimulatedFault } from '#deploy/prove/fault.ts';
 import { withBlacklistEntry } from '#deploy/world/blacklists.ts';
-import { onHost, withFe } from '#deploy/world/change-world.ts';
-import { newBackend } from '#deploy/world/fresh-world.ts';
+import { updateFeData, updateMachine } from '#deploy/world/change-world.ts';
+import { newBackendRow } from '#deploy/world/fresh-world.ts';
 import { majority } from '#deploy/world/gates.ts';
-import { isStorage, servicesOf } from '#deploy/world/place.ts';
+import { isStoragePath, nodeServicesOf } from '#deploy/world/place.ts';
 import {
   type ClusterRows,
   type Container,
   containerAt,
   type FeData,
-  type HostWorld,
   known,
   type LostFolder,
   nodeKey,
-  SWITCHES,
-  type Switches,
+  type ObservedMachine,
+  UPGRADE_SWITCHES,
+  type UpgradeSwitches,
   unknown,
   type World,
 } from '#deploy/world/world.ts';
@@ -23,17 +23,17 @@ import { addedAgain } from '../unit/plan/worlds.ts';
 import type { Damage } from './recipe.ts';
 
 /** Returns the world after the damage; unchanged if the damage is not possible there. */
-export function damaged(desired: ClusterJson, truth: Truth, { kind, at }: Damage): Truth {
+export function damaged(desired: ClusterJson, truth: GroundTruth, { kind, at }: Damage): GroundTruth {
   switch (kind) {
     case 'crash':
     case 'host-down':
     case 'leader-moves':
     case 'metadata-lost': {
       const fault = pick(
-        possible(truth).filter((one: Fault) => one.kind === kind),
+        possibleFaults(truth).filter((one: SimulatedFault) => one.kind === kind),
         at,
       );
-      return fault === null ? truth : strike(fault, desired, truth);
+      return fault === null ? truth : injectFault(fault, desired, truth);
     }
     case 'unreachable':
       return unreachable(truth, at);
@@ -103,7 +103,9 @@ export function damaged(desired: ClusterJson, truth: Truth, { kind, at }: Damage
       );
     case 'storage-lost-unnoticed':
       return onContainer(truth, at, (world, host, service) =>
-        onHost(world, host, machine => withoutStorage(machine, service, [{ path: '/storage', unmounted: false }])),
+        updateMachine(world, host, machine =>
+          withoutStorage(machine, service, [{ path: '/storage', unmounted: false }]),
+        ),
       );
     case 'storage-replaced':
       return onContainer(truth, at, (world, host, service) =>
@@ -112,7 +114,7 @@ export function damaged(desired: ClusterJson, truth: Truth, { kind, at }: Damage
     case 'container-removed':
       return onContainer(truth, at, (world, host, service) =>
         quiet(
-          onHost(world, host, machine => ({
+          updateMachine(world, host, machine => ({
             ...machine,
             containers: machine.containers.filter(one => one.service !== service),
           })),
@@ -126,7 +128,7 @@ export function damaged(desired: ClusterJson, truth: Truth, { kind, at }: Damage
         service === 'starrocks-fe' && world.cluster.known && world.cluster.value.leader === host
           ? world
           : {
-              ...onHost(world, host, machine => inState(machine, service, 'exited')),
+              ...updateMachine(world, host, machine => inState(machine, service, 'exited')),
               answers: { ...world.answers, [nodeKey(host, service)]: known(false) },
             },
       );
@@ -135,12 +137,15 @@ export function damaged(desired: ClusterJson, truth: Truth, { kind, at }: Damage
     case 'disks-vacant':
       return {
         ...truth,
-        world: machinesOf(truth.world).reduce((world, [host]) => onHost(world, host, withVacantDisks), truth.world),
+        world: machinesOf(truth.world).reduce(
+          (world, [host]) => updateMachine(world, host, withVacantDisks),
+          truth.world,
+        ),
       };
     case 'compute-node-added':
       return onRows(truth, rows => ({
         ...rows,
-        backends: [...rows.backends, newBackend(`10.0.1.${at + 1}`, 9050, 'cn')],
+        backends: [...rows.backends, newBackendRow(`10.0.1.${at + 1}`, 9050, 'cn')],
       }));
     case 'volume-differs':
       return onRows(truth, rows =>
@@ -149,7 +154,7 @@ export function damaged(desired: ClusterJson, truth: Truth, { kind, at }: Damage
     case 'silent':
       return onContainer(truth, at, (world, host, service) =>
         quiet(
-          onHost(world, host, machine => sick(machine, service)),
+          updateMachine(world, host, machine => sick(machine, service)),
           host,
           service,
         ),
@@ -159,10 +164,10 @@ export function damaged(desired: ClusterJson, truth: Truth, { kind, at }: Damage
 
 const pick = <T>(all: readonly T[], at: number): T | null => (all.length === 0 ? null : (all[at % all.length] ?? null));
 
-const machinesOf = (world: World): (readonly [string, HostWorld])[] =>
+const machinesOf = (world: World): (readonly [string, ObservedMachine])[] =>
   Object.entries(world.hosts).flatMap(([host, answer]) => (answer.known ? [[host, answer.value] as const] : []));
 
-function onFrontend(truth: Truth, at: number, change: (world: World, host: string) => World): Truth {
+function onFrontend(truth: GroundTruth, at: number, change: (world: World, host: string) => World): GroundTruth {
   const found = pick(
     machinesOf(truth.world).filter(([, machine]) => machine.fe.meta === 'whole'),
     at,
@@ -170,7 +175,11 @@ function onFrontend(truth: Truth, at: number, change: (world: World, host: strin
   return found === null ? truth : { ...truth, world: change(truth.world, found[0]) };
 }
 
-function onContainer(truth: Truth, at: number, change: (world: World, host: string, service: string) => World): Truth {
+function onContainer(
+  truth: GroundTruth,
+  at: number,
+  change: (world: World, host: string, service: string) => World,
+): GroundTruth {
   const all = machinesOf(truth.world).flatMap(([host, machine]) =>
     machine.containers.map(one => [host, one.service] as const),
   );
@@ -178,12 +187,12 @@ function onContainer(truth: Truth, at: number, change: (world: World, host: stri
   return found === null ? truth : { ...truth, world: change(truth.world, ...found) };
 }
 
-function onRows(truth: Truth, change: (rows: ClusterRows) => ClusterRows): Truth {
+function onRows(truth: GroundTruth, change: (rows: ClusterRows) => ClusterRows): GroundTruth {
   const { cluster } = truth.world;
   return cluster.known ? { ...truth, world: { ...truth.world, cluster: known(change(cluster.value)) } } : truth;
 }
 
-const inState = (machine: HostWorld, service: string, state: Container['state']): HostWorld => ({
+const inState = (machine: ObservedMachine, service: string, state: Container['state']): ObservedMachine => ({
   ...machine,
   containers: machine.containers.map(one => (one.service === service ? { ...one, state } : one)),
 });
@@ -191,18 +200,18 @@ const inState = (machine: HostWorld, service: string, state: Container['state'])
 /** Plays nodes that have refused the settings that are now declared. */
 const declined = (desired: ClusterJson, world: World): World =>
   desired.hosts
-    .flatMap(host => servicesOf(host).map(({ name, digest }) => ({ host: host.address, name, digest })))
+    .flatMap(host => nodeServicesOf(host).map(({ name, digest }) => ({ host: host.address, name, digest })))
     .filter(({ host, name }) => containerAt(world.hosts, nodeKey(host, name)) !== undefined)
     .reduce(
       (at, { host, name, digest }) =>
-        onHost(at, host, machine => ({
+        updateMachine(at, host, machine => ({
           ...machine,
           containers: machine.containers.map(one => (one.service === name ? { ...one, declines: digest } : one)),
         })),
       world,
     );
 
-function frontendAddedAgain(truth: Truth, at: number): Truth {
+function frontendAddedAgain(truth: GroundTruth, at: number): GroundTruth {
   const { cluster } = truth.world;
   const row = cluster.known
     ? pick(
@@ -217,19 +226,21 @@ function frontendAddedAgain(truth: Truth, at: number): Truth {
 /** Its container runs, and its FE does not answer. */
 const unready = (world: World, host: string, change: (fe: FeData) => FeData): World =>
   quiet(
-    onHost(world, host, machine => withFe(sick(inState(machine, 'starrocks-fe', 'running'), 'starrocks-fe'), change)),
+    updateMachine(world, host, machine =>
+      updateFeData(sick(inState(machine, 'starrocks-fe', 'running'), 'starrocks-fe'), change),
+    ),
     host,
     'starrocks-fe',
   );
 
-const sick = (machine: HostWorld, service: string): HostWorld => ({
+const sick = (machine: ObservedMachine, service: string): ObservedMachine => ({
   ...machine,
   containers: machine.containers.map(one => (one.service === service ? { ...one, health: 'unhealthy' } : one)),
 });
 
 /** Plays machines whose BEs have no tablets on any disk. Disks that only cluster.yaml names are not observed. */
 /** Somebody has named a folder on another disk, and has not mounted that disk. */
-export function newDiskUnmounted({ hosts }: ClusterJson, truth: Truth, at: number): Truth {
+export function newDiskUnmounted({ hosts }: ClusterJson, truth: GroundTruth, at: number): GroundTruth {
   const machines = new Map(machinesOf(truth.world));
   const lacking = hosts.flatMap(({ address, fe, be }) => {
     const used = new Set(machines.get(address)?.containers.flatMap(({ mounts }) => Object.values(mounts)));
@@ -242,21 +253,21 @@ export function newDiskUnmounted({ hosts }: ClusterJson, truth: Truth, at: numbe
   const { address, unmounted } = found;
   return {
     ...truth,
-    world: onHost(truth.world, address, ({ copies = [], ...machine }) => {
+    world: updateMachine(truth.world, address, ({ copies = [], ...machine }) => {
       const others = copies.filter(({ path }) => !unmounted.includes(path));
       return { ...machine, unmounted, ...(others.length > 0 && { copies: others }) };
     }),
   };
 }
 
-const withVacantDisks = (machine: HostWorld): HostWorld => ({
+const withVacantDisks = (machine: ObservedMachine): ObservedMachine => ({
   ...machine,
   vacant: machine.containers.flatMap(({ mounts }) =>
-    Object.entries(mounts).flatMap(([path, disk]) => (isStorage(path) ? [disk] : [])),
+    Object.entries(mounts).flatMap(([path, disk]) => (isStoragePath(path) ? [disk] : [])),
   ),
 });
 
-const withoutStorage = (machine: HostWorld, service: string, lost?: readonly LostFolder[]): HostWorld => {
+const withoutStorage = (machine: ObservedMachine, service: string, lost?: readonly LostFolder[]): ObservedMachine => {
   const name = service as ServiceName;
   const data = machine.be[name];
   return data === undefined
@@ -269,7 +280,7 @@ const withoutStorage = (machine: HostWorld, service: string, lost?: readonly Los
 
 const emptied = (world: World, host: string, service: string): World =>
   quiet(
-    onHost(world, host, machine => inState(withoutStorage(machine, service), service, 'exited')),
+    updateMachine(world, host, machine => inState(withoutStorage(machine, service), service, 'exited')),
     host,
     service,
   );
@@ -317,7 +328,7 @@ export function quiet(world: World, host: string, service: string): World {
 }
 
 /** Plays a machine that cannot be reached; the leader's rows about its nodes stay. */
-function unreachable({ world, away }: Truth, at: number): Truth {
+function unreachable({ world, away }: GroundTruth, at: number): GroundTruth {
   const found = pick(machinesOf(world), at);
   if (found === null) return { world, away };
   const [host, machine] = found;
@@ -330,7 +341,7 @@ function unreachable({ world, away }: Truth, at: number): Truth {
   };
 }
 
-const OFF: Switches = {
+const OFF: UpgradeSwitches = {
   tablet_sched_max_scheduling_tablets: '0',
   tablet_sched_max_balancing_tablets: '0',
   tablet_sched_disable_balance: 'true',
@@ -342,11 +353,13 @@ const OFF: Switches = {
 function withSwitchesOff(world: World): World {
   const before = Object.values(world.switches)[0];
   const noted = machinesOf(world).some(([, machine]) => machine.fe.state.switches != null);
-  if (before === undefined || noted || SWITCHES.every(name => before[name] === OFF[name])) return world;
+  if (before === undefined || noted || UPGRADE_SWITCHES.every(name => before[name] === OFF[name])) return world;
   const off = Object.fromEntries(Object.keys(world.switches).map(address => [address, OFF]));
   return Object.keys(world.switches).reduce(
     (at, host) =>
-      onHost(at, host, machine => withFe(machine, fe => ({ ...fe, state: { ...fe.state, switches: before } }))),
+      updateMachine(at, host, machine =>
+        updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, switches: before } })),
+      ),
     { ...world, switches: off },
   );
 }
@@ -360,7 +373,7 @@ function withoutPower(world: World, at: number): World {
     if (host === spared) continue;
     for (const { service } of containers) {
       dark = quiet(
-        onHost(dark, host, machine => inState(machine, service, 'exited')),
+        updateMachine(dark, host, machine => inState(machine, service, 'exited')),
         host,
         service,
       );

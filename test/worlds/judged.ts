@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Problem } from '#deploy/error.ts';
-import { unfold } from '#deploy/plan/plan.ts';
-import { violations } from '#deploy/prove/invariants.ts';
+import { simulateRun } from '#deploy/plan/plan.ts';
+import { invariantViolations } from '#deploy/prove/invariants.ts';
 import { stateKey } from '#deploy/prove/state-key.ts';
-import { changed } from '#deploy/verify/changed.ts';
+import { unexpectedRowChanges } from '#deploy/verify/changed.ts';
 import { afterHeartbeats } from '#deploy/world/after-heartbeats.ts';
 import { blacklistedIds } from '#deploy/world/blacklists.ts';
-import { convergeAll } from '#deploy/world/situation.ts';
+import { FULL_DEPLOY } from '#deploy/world/situation.ts';
 import { stepTitle } from '#deploy/world/step.ts';
 import { nodeKey, type World } from '#deploy/world/world.ts';
 import type { Recipe } from './recipe.ts';
@@ -55,7 +55,7 @@ const MOST_NODES = 8;
 export function judged(recipe: Recipe): Verdict {
   const met = triple(recipe);
   const { desired, truth } = met;
-  const { waves, problems, waiting, open, draining, end } = unfold(desired, truth.world, convergeAll);
+  const { waves, problems, waiting, open, draining, end } = simulateRun(desired, truth.world, FULL_DEPLOY);
   const codes = new Set([...problems, ...waiting].map(problem => problem.code));
   const story: Met = { triple: met, waves, codes, draining };
   const situations = Object.entries(SITUATIONS).flatMap(([name, is]) => (is(story) ? [name] : []));
@@ -79,7 +79,7 @@ type Waves = Met['waves'];
 
 function unsafe({ desired, truth }: Triple, waves: Waves): string | null {
   for (const wave of waves) {
-    const [wrong] = violations(desired, { ...truth, world: wave.meets }, wave.steps);
+    const [wrong] = invariantViolations(desired, { ...truth, world: wave.meets }, wave.steps);
     if (wrong !== undefined) return `${wave.title} (${wave.steps.map(stepTitle).join(', ')}): ${wrong}`;
   }
   return null;
@@ -111,7 +111,7 @@ function contract({ desired, truth }: Triple, waves: Waves, last: World): string
     }
   }
   if (!end.cluster.known) return null;
-  const [first] = changed([...desired.hosts, ...world.leaving], world, end.cluster.value, named);
+  const [first] = unexpectedRowChanges([...desired.hosts, ...world.leaving], world, end.cluster.value, named);
   return first === undefined ? null : `${first.node} was not named: expected ${first.expected}, found ${first.found}`;
 }
 
@@ -123,7 +123,7 @@ function atItsEnd({ desired, was, truth }: Triple, end: World, waiting: readonly
   const away = Object.values(truth.world.hosts).some(host => !host.known);
   const held = Object.values(end.switches).some(one => one.tablet_sched_disable_balance === 'true');
   if (held && !away) return 'it says that it is done, and tablets are not balanced as before';
-  const again = unfold(desired, end, convergeAll);
+  const again = simulateRun(desired, end, FULL_DEPLOY);
   const [wave] = again.waves;
   if (wave !== undefined) return `the next run would do something: ${wave.title}`;
   return again.problems.length > 0 ? `the next run would refuse: ${again.problems[0]?.message}` : null;

@@ -1,5 +1,5 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { servicesOf } from '#deploy/world/place.ts';
+import { nodeServicesOf } from '#deploy/world/place.ts';
 import { known, nodeKey, unknown, type World } from '#deploy/world/world.ts';
 import { stopped } from '../unit/plan/worlds.ts';
 
@@ -17,15 +17,15 @@ export function readdressed(was: ClusterJson, now: ClusterJson, world: World): W
 }
 
 const shape = (host: CompiledHost): string =>
-  JSON.stringify(servicesOf(host).map(service => [service.name, 'role' in service ? service.role : service.ports]));
+  JSON.stringify(nodeServicesOf(host).map(service => [service.name, 'role' in service ? service.role : service.ports]));
 
 function movedTo({ address }: CompiledHost, old: CompiledHost, world: World): World {
   if (world.hosts[old.address]?.known !== true) return world;
-  const still = servicesOf(old).reduce((at, { name }) => stopped(at, old.address, name), world);
+  const still = nodeServicesOf(old).reduce((at, { name }) => stopped(at, old.address, name), world);
   const machine = still.hosts[old.address];
   if (machine?.known !== true) return world;
-  const texts = Object.fromEntries(servicesOf(old).map(({ name }) => [`${name}.env`, `HOST_IP=${old.address}\n`]));
-  const silent = servicesOf(old).map(({ name }) => [nodeKey(address, name), known(false)] as const);
+  const texts = Object.fromEntries(nodeServicesOf(old).map(({ name }) => [`${name}.env`, `HOST_IP=${old.address}\n`]));
+  const silent = nodeServicesOf(old).map(({ name }) => [nodeKey(address, name), known(false)] as const);
   return {
     ...still,
     hosts: {

@@ -1,11 +1,11 @@
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
-import type { Truth } from '#deploy/prove/fault.ts';
-import { violations } from '#deploy/prove/invariants.ts';
+import type { GroundTruth } from '#deploy/prove/fault.ts';
+import { invariantViolations } from '#deploy/prove/invariants.ts';
 import { stateKey } from '#deploy/prove/state-key.ts';
 import { afterHeartbeats } from '#deploy/world/after-heartbeats.ts';
 import type { Operation } from '#deploy/world/operation.ts';
 import { afterOperation } from '#deploy/world/operation.ts';
-import { type BackendRow, isAt, known, nodeKey, type World } from '#deploy/world/world.ts';
+import { type BackendRow, isBackendAt, known, nodeKey, type World } from '#deploy/world/world.ts';
 import { undone } from './undone.ts';
 
 /** One change of one node, without any order. */
@@ -28,7 +28,7 @@ interface Place {
 export function safePath(
   desired: ClusterJson,
   was: ClusterJson,
-  truth: Truth,
+  truth: GroundTruth,
   places: number,
 ): readonly string[] | null {
   if (leavesUnseen(truth.world)) return null;
@@ -43,7 +43,7 @@ export function safePath(
     if (here.left === 0) return here.path;
     for (const move of moves(desired, here.world)) {
       if (!here.world.cluster.known && stopsSomething(move, here.world)) continue;
-      if (violations(desired, { ...truth, world: here.world }, [asStep(move)]).length > 0) continue;
+      if (invariantViolations(desired, { ...truth, world: here.world }, [asStep(move)]).length > 0) continue;
       let world = here.world;
       for (const operation of move.operations) world = afterOperation(operation, desired, world);
       world = afterHeartbeats(desired, world);
@@ -185,7 +185,7 @@ function ofBackend(host: CompiledHost, be: BeService, world: World): Move[] {
   const { machine, container, rows } = seen(host, be.name, world);
   if (machine === null) return [];
   const port = be.ports.heartbeat_service_port;
-  const row = rows?.backends.find(one => isAt(one, { host: address, port })) ?? null;
+  const row = rows?.backends.find(one => isBackendAt(one, { host: address, port })) ?? null;
   const key = nodeKey(address, be.name);
   const ready = container?.state === 'running' && container.digest === be.digest;
   const activate: Operation = { kind: 'activate', host: address, service: be.name, ...digests(container, be) };
@@ -233,7 +233,7 @@ function ofLeavingBackend(host: CompiledHost, be: BeService, world: World): Move
   const { address } = host;
   const { rows } = seen(host, be.name, world);
   const port = be.ports.heartbeat_service_port;
-  const row = rows?.backends.find(one => isAt(one, { host: address, port }));
+  const row = rows?.backends.find(one => isBackendAt(one, { host: address, port }));
   if (row === undefined) return [];
   const key = nodeKey(address, be.name);
   return [

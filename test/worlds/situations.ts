@@ -1,5 +1,5 @@
 import type { Wave } from '#deploy/plan/plan.ts';
-import { servicesOf } from '#deploy/world/place.ts';
+import { nodeServicesOf } from '#deploy/world/place.ts';
 import { staleFiles } from '#deploy/world/situation.ts';
 import type { Step } from '#deploy/world/step.ts';
 import type { Triple } from './triple.ts';
@@ -35,7 +35,7 @@ const waits = ({ desired, truth: { world } }: Triple): boolean =>
     const machine = world.hosts[host.address];
     if (machine?.known !== true) return false;
     const stale = new Set(staleFiles(host, machine.value));
-    return servicesOf(host).some(
+    return nodeServicesOf(host).some(
       ({ name, digest }) =>
         machine.value.containers.some(one => one.service === name && one.digest === digest) &&
         host.files.some(({ path, service }) => service === name && stale.has(path)),

@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { next } from '#deploy/plan/next.ts';
-import { unfold } from '#deploy/plan/plan.ts';
-import type { Truth } from '#deploy/prove/fault.ts';
+import { decideNext } from '#deploy/plan/next.ts';
+import { simulateRun } from '#deploy/plan/plan.ts';
+import type { GroundTruth } from '#deploy/prove/fault.ts';
 import { afterHeartbeats, afterWait } from '#deploy/world/after-heartbeats.ts';
-import { leavingBetween } from '#deploy/world/leaving-between.ts';
-import { afterOperation, outcomes, rememberOperation } from '#deploy/world/operation.ts';
-import { servicesOf } from '#deploy/world/place.ts';
-import { convergeAll, firstMemory, view } from '#deploy/world/situation.ts';
+import { removedServicesByHost } from '#deploy/world/leaving-between.ts';
+import { afterOperation, operationOutcomes, rememberOperation } from '#deploy/world/operation.ts';
+import { nodeServicesOf } from '#deploy/world/place.ts';
+import { buildView, FULL_DEPLOY, initialRunMemory } from '#deploy/world/situation.ts';
 import { containerAt, known, nodeKey, unknown, type World } from '#deploy/world/world.ts';
 import { emptyMachine, emptyWorld } from '../unit/plan/worlds.ts';
 import { damaged, newDiskUnmounted } from './damaged.ts';
@@ -20,7 +20,7 @@ export interface Triple {
   /** The compiled cluster.yaml from before the edits. */
   readonly was: ClusterJson;
   readonly desired: ClusterJson;
-  readonly truth: Truth;
+  readonly truth: GroundTruth;
   /** True if an earlier run was killed. */
   readonly halfDone: boolean;
 }
@@ -34,7 +34,10 @@ export function triple(recipe: Recipe): Triple {
     const world = inMaintenance(now, emptyWorld(now));
     return { was: now, desired: now, truth: { world, away: {} }, halfDone: false };
   }
-  let truth: Truth = { world: filled(unfold(was, { ...emptyWorld(was), blacklists: {} }, convergeAll).end), away: {} };
+  let truth: GroundTruth = {
+    world: filled(simulateRun(was, { ...emptyWorld(was), blacklists: {} }, FULL_DEPLOY).end),
+    away: {},
+  };
   for (const damage of recipe.before) truth = damaged(was, truth, damage);
   truth = { ...truth, world: readdressed(was, now, towards(now, was, truth.world, recipe.live)) };
   const { killed } = recipe;
@@ -68,17 +71,19 @@ function towards(desired: ClusterJson, was: ClusterJson, world: World, live: boo
   return {
     ...world,
     hosts: { ...world.hosts, ...Object.fromEntries(added) },
-    leaving: leavingBetween(was, desired),
+    leaving: removedServicesByHost(was, desired),
     live_changes: live ? liveBetween(was, desired, world) : {},
   };
 }
 
 /** Another conf of some nodes, and nothing else, can be set live: that of FEs if all have the same. */
 function liveBetween(was: ClusterJson, { hosts }: ClusterJson, world: World): NonNullable<World['live_changes']> {
-  const old = new Map(was.hosts.flatMap(host => servicesOf(host).map(one => [nodeKey(host.address, one.name), one])));
+  const old = new Map(
+    was.hosts.flatMap(host => nodeServicesOf(host).map(one => [nodeKey(host.address, one.name), one])),
+  );
   const alike = new Set(hosts.flatMap(({ fe }) => fe?.digest ?? [])).size === 1;
   const found = hosts.flatMap(host =>
-    servicesOf(host).flatMap(service => {
+    nodeServicesOf(host).flatMap(service => {
       const key = nodeKey(host.address, service.name);
       const before = old.get(key);
       const { digest: from, changing = [] } = containerAt(world.hosts, key) ?? {};
@@ -94,11 +99,11 @@ function liveBetween(was: ClusterJson, { hosts }: ClusterJson, world: World): No
 
 /** Plays a run that stops in the middle of its n-th operation, or at its end if it has fewer. */
 function halfWay(desired: ClusterJson, start: World, killed: NonNullable<Recipe['killed']>): World {
-  const memory = firstMemory(start);
+  const memory = initialRunMemory(start);
   let world = inMaintenance(desired, start);
   let left = killed.operations;
   for (let turn = 0; turn < 300; turn += 1) {
-    const decision = next(view({ desired, world, request: convergeAll, memory }));
+    const decision = decideNext(buildView({ desired, world, request: FULL_DEPLOY, memory }));
     if (decision.kind === 'blocked' || decision.kind === 'done') return world;
     if (decision.kind === 'wait') {
       const settled = afterWait(desired, world);
@@ -108,7 +113,7 @@ function halfWay(desired: ClusterJson, start: World, killed: NonNullable<Recipe[
     }
     for (const operation of decision.steps.flatMap(step => step.operations)) {
       if (left === 0) {
-        const { done, cutOff } = outcomes(operation, desired, world);
+        const { done, cutOff } = operationOutcomes(operation, desired, world);
         // The next run comes later, and by then a stopped node answers nobody.
         return afterHeartbeats(desired, [done, ...cutOff][killed.torn % (cutOff.length + 1)] ?? done);
       }

@@ -1,6 +1,6 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { leavingBetween } from '#deploy/world/leaving-between.ts';
-import { isAt, nodeKey, type World } from '#deploy/world/world.ts';
+import { removedServicesByHost } from '#deploy/world/leaving-between.ts';
+import { isBackendAt, nodeKey, type World } from '#deploy/world/world.ts';
 
 /** Lists what is not as declared on the machines that can be observed. Tablets may take days to leave. */
 export function undone(desired: ClusterJson, was: ClusterJson, world: World): string[] {
@@ -13,7 +13,7 @@ export function undone(desired: ClusterJson, was: ClusterJson, world: World): st
     ...looked.flatMap(host => host.be.flatMap(be => backend(host, be, world))),
     ...looked.flatMap(host => (host.tools ?? []).flatMap(tool => container(host, tool, world))),
     ...unwatched(desired, world),
-    ...leavingBetween(was, desired)
+    ...removedServicesByHost(was, desired)
       .filter(host => !host.maintenance)
       .flatMap(host => left(host, world)),
     ...(volumeDiffers && looked.some(({ fe }) => fe !== null) ? ['the volume is not as declared'] : []),
@@ -36,7 +36,7 @@ function backend(host: CompiledHost, be: CompiledHost['be'][number], world: Worl
   const key = nodeKey(host.address, be.name);
   const port = be.ports.heartbeat_service_port;
   const row = world.cluster.known
-    ? world.cluster.value.backends.find(one => isAt(one, { host: host.address, port }))
+    ? world.cluster.value.backends.find(one => isBackendAt(one, { host: host.address, port }))
     : undefined;
   if (row === undefined) return [`${key} has no row`, `${key} does not run`];
   return [

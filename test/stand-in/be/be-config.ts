@@ -1,5 +1,5 @@
-import { confKind } from '#compiler/releases/conf-names.ts';
-import { beFractions, liveDefault, mutableSettings } from '#compiler/releases/live-settings.ts';
+import { confValueKind } from '#compiler/releases/conf-names.ts';
+import { BE_FLOAT_SETTINGS, mutableSettings, settingDefault } from '#compiler/releases/live-settings.ts';
 import { scaled } from '../process/pace.ts';
 import { isAtLeast } from '../process/release.ts';
 import differing from '../transcripts/4.1/be-configs-that-differ.txt';
@@ -27,7 +27,8 @@ function typesOf(release: string): ReadonlyMap<string, Type> {
   const there = known.filter(
     ([, , since = '0', until]) => isAtLeast(release, since) && (until === undefined || !isAtLeast(release, until)),
   );
-  const isWhole = (name: string) => /^(whole|number)$/.test(confKind('be_conf', name) ?? '') && !beFractions.has(name);
+  const isWhole = (name: string) =>
+    /^(whole|number)$/.test(confValueKind('be_conf', name) ?? '') && !BE_FLOAT_SETTINGS.has(name);
   return new Map([
     ...mutableSettings('be', release).map(name => [name, isWhole(name) ? 'number' : 'text'] as const),
     ...there.flatMap(([names, type]) => names.split(' ').map(name => [name, type] as const)),
@@ -99,7 +100,7 @@ export class LiveConfig {
   constructor(conf: ReadonlyMap<string, string>, release: string) {
     const names = mutableSettings('be', release);
     this.#known = typesOf(release);
-    this.#values = new Map(names.map(name => [name, conf.get(name) ?? liveDefault('be', name, release) ?? '']));
+    this.#values = new Map(names.map(name => [name, conf.get(name) ?? settingDefault('be', name, release) ?? '']));
     for (const [name, value] of conf) dieOf(name, value);
   }
 
@@ -113,10 +114,10 @@ export class LiveConfig {
     if (!this.#values.has(name)) return this.#known.has(name) ? `'${name}' is immutable` : null;
     if (name === 'datacache_disk_size') return 'Local cache is not initialized';
     if (name === 'datacache_mem_size' && !/^\d+(\.\d+)?[%BKMGT]?$/i.test(value)) return `Parse mem string: ${value}`;
-    const kind = confKind('be_conf', name);
-    const isNumber = (beFractions.has(name) ? /^-?\d+(\.\d+)?$/ : /^-?\d+$/).test(value);
+    const kind = confValueKind('be_conf', name);
+    const isNumber = (BE_FLOAT_SETTINGS.has(name) ? /^-?\d+(\.\d+)?$/ : /^-?\d+$/).test(value);
     // It stores what it could read of a fraction, and then refuses it.
-    if (beFractions.has(name) && !isNumber) this.#values.set(name, String(Number.parseFloat(value) || 0));
+    if (BE_FLOAT_SETTINGS.has(name) && !isNumber) this.#values.set(name, String(Number.parseFloat(value) || 0));
     const isRead = kind === 'truth' ? /^(true|false|1|0)$/.test(value) : kind === 'memory' || !kind || isNumber;
     if (!isRead) return `Invalid value of config '${name}': '${value}'`;
     // A BE says OK to another log level, and changes nothing.

@@ -1,5 +1,5 @@
-import { liveDefault, mutableSettings } from '#compiler/releases/live-settings.ts';
-import { releaseOf } from '#compiler/releases/order.ts';
+import { mutableSettings, settingDefault } from '#compiler/releases/live-settings.ts';
+import { releaseWithoutBuild } from '#compiler/releases/order.ts';
 import type { ConfigAnswer, ConfigQuestion } from '../be/heartbeat-message.ts';
 import { scaled } from '../process/pace.ts';
 import { askJsonLines } from '../wire/json-lines.ts';
@@ -27,10 +27,10 @@ export async function beValueRows(fe: FrontendProcess, id: string | null, names:
 /** Its rows of settings that can change, and that have one of these names or another value than their default. */
 export async function runningBeRows(fe: FrontendProcess, names: readonly string[]): Promise<Table> {
   const rows = (fe.replication.state?.backends ?? []).map(async ({ id, version }) => {
-    const release = releaseOf(version || fe.release);
+    const release = releaseWithoutBuild(version || fe.release);
     const answer = await ask(fe, String(id), { names: mutableSettings('be', release), set: {} });
     return Object.entries(answer?.values ?? {}).flatMap(([name, value]) => {
-      const byDefault = liveDefault('be', name, release) ?? '';
+      const byDefault = settingDefault('be', name, release) ?? '';
       return value !== byDefault || names.includes(name) ? [[String(id), name, value, byDefault]] : [];
     });
   });

@@ -1,5 +1,5 @@
-import { confKind } from '#compiler/releases/conf-names.ts';
-import { liveDefault, mutableSettings } from '#compiler/releases/live-settings.ts';
+import { confValueKind } from '#compiler/releases/conf-names.ts';
+import { mutableSettings, settingDefault } from '#compiler/releases/live-settings.ts';
 import { isAtLeast } from '../process/release.ts';
 import { likePattern } from './like-pattern.ts';
 import { type RunMode, readRunMode } from './run-mode.ts';
@@ -63,9 +63,9 @@ const known: Readonly<Record<string, Key>> = {
 /** Keys that this release takes while it runs, and that need nothing else said of them. Their defaults are known. */
 const others = (release: string): (readonly [string, Key])[] =>
   mutableSettings('fe', release).flatMap(name => {
-    const value = liveDefault('fe', name, release);
+    const value = settingDefault('fe', name, release);
     if (value === null || Object.hasOwn(known, name)) return [];
-    const kind = confKind('fe_conf', name);
+    const kind = confValueKind('fe_conf', name);
     const type = kind === 'truth' ? 'boolean' : kind === 'whole' ? 'long' : 'String';
     return [[name, { type, value, mutable: true }]];
   });

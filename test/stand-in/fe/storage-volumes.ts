@@ -1,4 +1,4 @@
-import { ofS3 } from '#compiler/releases/volume-properties.ts';
+import { S3_VOLUME_PROPERTIES } from '#compiler/releases/volume-properties.ts';
 import { now } from '../process/clock.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { likePattern } from './like-pattern.ts';
@@ -20,7 +20,8 @@ export interface StorageVolume {
 
 const types = ['S3', 'AZBLOB', 'ADLS2', 'GS', 'HDFS'];
 /** Tells whether volumes of all types but HDFS have this property (CloudConfigurationConstants.java). */
-const isKnown = (key: string): boolean => ofS3.includes(key) || /^(azure\.(blob|adls2)|gcp\.gcs)\.\w+$/.test(key);
+const isKnown = (key: string): boolean =>
+  S3_VOLUME_PROPERTIES.includes(key) || /^(azure\.(blob|adls2)|gcp\.gcs)\.\w+$/.test(key);
 
 const secret = /\.(access_key|secret_key|shared_key|sas_token)$/;
 

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { BackupBucket } from '#deploy/starrocks/backup/backup-bucket.ts';
-import { readManifest } from '#deploy/starrocks/backup/manifest.ts';
+import { parseBackupManifest } from '#deploy/starrocks/backup/manifest.ts';
 import { snapshotName } from '#deploy/starrocks/backup/snapshot-job.ts';
 import {
   bucketFor,
@@ -257,6 +257,6 @@ it('a bucket that refuses the keys is named before StarRocks begins anything', a
 });
 
 it('a backup of another release of this program is left out, and no error', () => {
-  expect([readManifest('{"format":2}'), readManifest('no JSON')]).toEqual([null, null]);
+  expect([parseBackupManifest('{"format":2}'), parseBackupManifest('no JSON')]).toEqual([null, null]);
   expect(snapshotName('a', new Date(0), false)).toBe('a_19700101T000000000Z');
 });

@@ -4,9 +4,9 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { BucketClient } from '#deploy/starrocks/backup/bucket-client.ts';
-import type { Ask } from '#deploy/starrocks/cluster-state.ts';
+import type { MachineRoute } from '#deploy/starrocks/cluster-state.ts';
 import type { VolumeSettings } from '#deploy/starrocks/storage-volume.ts';
-import { tryStorage } from '#deploy/starrocks/try-storage.ts';
+import { checkStorage } from '#deploy/starrocks/try-storage.ts';
 import { type S3Server, startS3 } from '../../sandbox/s3.ts';
 import { dial } from '../starrocks/fake-fe.ts';
 
@@ -21,7 +21,7 @@ beforeEach(() => {
   isAway = () => false;
 });
 
-const machine: Ask = {
+const machine: MachineRoute = {
   ...{ address: '10.0.0.1', clock_skew_ms: 0 },
   forward: (_, port) => (isAway() ? Promise.reject(new Error('connection refused')) : dial(port)),
 };
@@ -33,7 +33,7 @@ const settingsOf = (folder: string, properties = {}, secrets = {}): VolumeSettin
 });
 const clientOf = (settings: VolumeSettings) =>
   new BucketClient(settings, { machines: () => [machine], timeoutMs: 30_000, pausesMs: [1, 1, 1] });
-const tried = (settings: VolumeSettings) => tryStorage(machine, settings, { key: 'backup', timeoutMs: 30_000 });
+const tried = (settings: VolumeSettings) => checkStorage(machine, settings, { key: 'backup', timeoutMs: 30_000 });
 
 async function namesIn(client: BucketClient): Promise<string[]> {
   const found: string[] = [];

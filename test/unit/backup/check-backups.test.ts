@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { Connected } from '#deploy/backup/connected.ts';
-import { listText } from '#deploy/backup/list-text.ts';
-import { runProof } from '#deploy/backup/prove-newest.ts';
-import { rulesOf } from '#deploy/backup/tell-prometheus.ts';
-import { Machines } from '#deploy/run/fleet.ts';
-import { lookAtBackups } from '#deploy/run/look-at-backups.ts';
-import { checkSnapshot } from '#deploy/starrocks/backup/check-files.ts';
+import { BackupConnections } from '#deploy/backup/connected.ts';
+import { backupListText } from '#deploy/backup/list-text.ts';
+import { runBackupProof } from '#deploy/backup/prove-newest.ts';
+import { backupMetricRules } from '#deploy/backup/tell-prometheus.ts';
+import { ClusterMachines } from '#deploy/run/fleet.ts';
+import { checkBackupStatus } from '#deploy/run/look-at-backups.ts';
+import { checkSnapshotFiles } from '#deploy/starrocks/backup/check-files.ts';
 import type { Backup } from '#deploy/starrocks/backup/manifest.ts';
 import {
   bucketFor,
@@ -37,7 +37,8 @@ const inSales = ({ databases }: Backup, files: string) => new RegExp(`__ss_${dat
 const inFolder = ({ name }: Backup, files: string) => new RegExp(`${play.folder}/.*${name}/${files}`);
 const DATA = String.raw`\.dat\.`;
 const options = () => optionsOf(new AbortController().signal, false, nobody);
-const findings = async () => (await lookAtBackups({ ...options(), mode: 'status' }, new Machines(options()))).findings;
+const findings = async () =>
+  (await checkBackupStatus({ ...options(), mode: 'status' }, new ClusterMachines(options()))).findings;
 const restores = () => fe.statements.filter(sql => sql.startsWith('RESTORE'));
 
 describe('the nightly check', () => {
@@ -174,7 +175,7 @@ describe('before a restore', () => {
       backup: backup.name,
       snapshot: backup.databases['sales']?.snapshot ?? '',
     };
-    expect(files && (await checkSnapshot(listed, files, null))).toEqual({ losses: [], unread: [] });
+    expect(files && (await checkSnapshotFiles(listed, files, null))).toEqual({ losses: [], unread: [] });
   });
 });
 
@@ -183,15 +184,15 @@ describe('a backup that does not count', () => {
     const backup = await backUp();
     s3.lose(inSales(backup, '__meta'));
     for (const _time of ['first', 'again']) {
-      const report = await runProof(options(), { pace: quick, connected: new Connected(options(), gap) });
+      const report = await runBackupProof(options(), { pace: quick, connected: new BackupConnections(options(), gap) });
       expect(report).toMatchObject({ outcome: 'failed', problems: [{ code: 'E_ROWS_LOST' }] });
     }
-    expect(listText(await manifests())).toMatch(/3 tables\n {2}DAMAGED: in sales, __meta is missing$/);
+    expect(backupListText(await manifests())).toMatch(/3 tables\n {2}DAMAGED: in sales, __meta is missing$/);
     expect(await findings()).toMatchObject([
       { found: `that the newest, ${backup.name}, is damaged: in sales, __meta is missing` },
       { kind: 'no-new-backup', found: 'none' },
     ]);
-    expect(rulesOf(options().desired.cluster, await manifests()).match(/starrocks_\w+/g)).toEqual([
+    expect(backupMetricRules(options().desired.cluster, await manifests()).match(/starrocks_\w+/g)).toEqual([
       'starrocks_incomplete_backup_timestamp_seconds',
     ]);
   });
@@ -200,7 +201,7 @@ describe('a backup that does not count', () => {
     await backUp();
     starrocks.refuse = sql => (sql.startsWith('BACKUP SNAPSHOT `sales`') ? 'no healthy replica' : undefined);
     await run();
-    expect(listText(await manifests())).toMatch(/1 table\n {2}WITHOUT sales\n/);
+    expect(backupListText(await manifests())).toMatch(/1 table\n {2}WITHOUT sales\n/);
     expect(await findings()).toMatchObject([{ found: expect.stringMatching(/, lacks sales$/) }]);
   });
 });

@@ -1,15 +1,15 @@
 import { afterAll, afterEach, beforeAll, beforeEach, expect, vi } from 'vitest';
 import { runBackup } from '#deploy/backup/back-up.ts';
-import { Connected } from '#deploy/backup/connected.ts';
-import { runRestore, type Wanted } from '#deploy/backup/restore.ts';
+import { BackupConnections } from '#deploy/backup/connected.ts';
+import { type RestoreRequest, runRestore } from '#deploy/backup/restore.ts';
 import { Connections } from '#deploy/machine/connections.ts';
-import type { Session } from '#deploy/machine/session.ts';
+import type { MachineSession } from '#deploy/machine/session.ts';
 import type { OnProgress } from '#deploy/run/contract.ts';
-import { Machines } from '#deploy/run/fleet.ts';
+import { ClusterMachines } from '#deploy/run/fleet.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
 import { BackupBucket } from '#deploy/starrocks/backup/backup-bucket.ts';
 import type { Backup } from '#deploy/starrocks/backup/manifest.ts';
-import type { Ask } from '#deploy/starrocks/cluster-state.ts';
+import type { MachineRoute } from '#deploy/starrocks/cluster-state.ts';
 import { LiveCluster } from '#deploy/starrocks/live-cluster.ts';
 import { volumeSettings } from '#deploy/starrocks/storage-volume.ts';
 import { type S3Server, startS3 } from '../../sandbox/s3.ts';
@@ -78,24 +78,24 @@ export function clusterWithBucket(): void {
     });
     const port = Number(new URL(s3.endpoint).port);
     const asks = ['10.0.0.1', '10.0.0.2', '10.0.0.3'].map(
-      (address): Ask => ({
+      (address): MachineRoute => ({
         ...{ address, clock_skew_ms: 0 },
         forward: host => dial(host === address ? fe.port : port),
       }),
     );
-    vi.spyOn(Machines.prototype, 'observeMachines').mockImplementation(async () => disks.hosts());
+    vi.spyOn(ClusterMachines.prototype, 'observeMachines').mockImplementation(async () => disks.hosts());
     vi.spyOn(Connections.prototype, 'observe').mockImplementation(async ({ address }) => disks.seen(address));
     vi.spyOn(Connections.prototype, 'reached').mockImplementation(address => disks.connection(address));
     vi.spyOn(LiveCluster.prototype, 'frontends').mockReturnValue(asks);
     vi.spyOn(Connections.prototype, 'addresses', 'get').mockReturnValue(asks.map(({ address }) => address));
     vi.spyOn(Connections.prototype, 'ask').mockImplementation(address => asks.find(one => one.address === address));
-    vi.spyOn(Machines.prototype, 'locked', 'get').mockImplementation(() => locked);
-    vi.spyOn(Machines.prototype, 'open').mockImplementation(async ({ address }) => {
+    vi.spyOn(ClusterMachines.prototype, 'locked', 'get').mockImplementation(() => locked);
+    vi.spyOn(ClusterMachines.prototype, 'open').mockImplementation(async ({ address }) => {
       locked.add(address);
       const answer = play.deploys ? { locked: false, owner } : { locked: true, machine: emptyMachine() };
-      return { lock: async () => answer } as unknown as Session;
+      return { lock: async () => answer } as unknown as MachineSession;
     });
-    vi.spyOn(Machines.prototype, 'release').mockImplementation(async address => void locked.delete(address));
+    vi.spyOn(ClusterMachines.prototype, 'release').mockImplementation(async address => void locked.delete(address));
   });
 
   afterEach(async () => {
@@ -133,15 +133,15 @@ export const nobody: OnProgress = () => undefined;
 
 export async function run(more: Partial<RunOptions> = {}) {
   const options = { ...optionsOf(new AbortController().signal, false, nobody), ...more };
-  return runBackup(options, { pace: quick, connected: new Connected(options, gap) });
+  return runBackup(options, { pace: quick, connected: new BackupConnections(options, gap) });
 }
 
-export function restored(wanted: Partial<Wanted>, { dryRun = false, ...more }: Partial<RunOptions> = {}) {
+export function restored(wanted: Partial<RestoreRequest>, { dryRun = false, ...more }: Partial<RunOptions> = {}) {
   const options = { ...optionsOf(new AbortController().signal, dryRun, nobody), mode: 'restore' as const, ...more };
   return runRestore(
     options,
     { what: '', from: '', ...wanted },
-    { pace: quick, connected: new Connected(options, gap) },
+    { pace: quick, connected: new BackupConnections(options, gap) },
   );
 }
 
@@ -155,7 +155,7 @@ export const bucketFor = (cluster: string) => {
 
 export const manifests = (): Promise<Backup[]> => {
   const options = optionsOf(new AbortController().signal, false, nobody);
-  return new Connected(options, gap).bucket.backups();
+  return new BackupConnections(options, gap).bucket.backups();
 };
 
 export const own = () => s3.objects().filter(name => name.startsWith(`${play.folder}/`));

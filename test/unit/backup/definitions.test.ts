@@ -2,20 +2,20 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import {
   accountChanges,
-  habitChanges,
+  grantChanges,
+  loginSettingChanges,
   NO_ACCOUNTS,
   readAccounts,
-  readHabits,
-  rightChanges,
+  readLoginSettings,
 } from '#deploy/starrocks/backup/definitions/accounts.ts';
-import { type Change, sendAll } from '#deploy/starrocks/backup/definitions/change.ts';
-import { grantStatement, readRights } from '#deploy/starrocks/backup/definitions/grants.ts';
-import { NOT_KEPT } from '#deploy/starrocks/backup/definitions/not-kept.ts';
-import { groupChanges, readGroups } from '#deploy/starrocks/backup/definitions/resource-groups.ts';
-import { loadNote, readLoads } from '#deploy/starrocks/backup/definitions/routine-loads.ts';
-import { createText, readExpiry } from '#deploy/starrocks/backup/definitions/table-settings.ts';
+import { type DefinitionChange, sendChangesWithRetry } from '#deploy/starrocks/backup/definitions/change.ts';
+import { grantStatement, parseGrantRows } from '#deploy/starrocks/backup/definitions/grants.ts';
+import { NAME_ONLY_READERS } from '#deploy/starrocks/backup/definitions/not-kept.ts';
+import { readResourceGroups, resourceGroupChanges } from '#deploy/starrocks/backup/definitions/resource-groups.ts';
+import { readRoutineLoads, routineLoadNote } from '#deploy/starrocks/backup/definitions/routine-loads.ts';
+import { readExpiry, showCreateTable } from '#deploy/starrocks/backup/definitions/table-settings.ts';
 import { changedVariables, readVariables } from '#deploy/starrocks/backup/definitions/variables.ts';
-import { lacksSecret, viewChange } from '#deploy/starrocks/backup/definitions/views.ts';
+import { createViewChange, hasHiddenPassword } from '#deploy/starrocks/backup/definitions/views.ts';
 import type { SqlRow } from '#deploy/starrocks/rows.ts';
 import { SqlFailure } from '#deploy/starrocks/sql-failure.ts';
 
@@ -39,7 +39,8 @@ function real() {
   return { query, close: () => undefined };
 }
 
-const statementsOf = (changes: readonly Change[]): string[] => changes.flatMap(({ statements }) => statements);
+const statementsOf = (changes: readonly DefinitionChange[]): string[] =>
+  changes.flatMap(({ statements }) => statements);
 
 /** Returns those that the real StarRocks has not taken. */
 const untried = (statements: readonly string[]): string[] =>
@@ -55,7 +56,7 @@ describe('what a real StarRocks shows becomes statements that it takes', () => {
       ...{ ...all, users: all.users.filter(({ name }) => own(name)), roles: all.roles.filter(({ name }) => own(name)) },
       grants: all.grants.filter(({ to }) => own('role' in to ? to.role : to.user.name)),
     };
-    const statements = statementsOf([...accountChanges(all, present), ...rightChanges(all, present)]);
+    const statements = statementsOf([...accountChanges(all, present), ...grantChanges(all, present)]);
     expect([untried(statements), all.otherRights]).toEqual([[], []]);
     expect(statements).toEqual(
       expect.arrayContaining([
@@ -65,15 +66,15 @@ describe('what a real StarRocks shows becomes statements that it takes', () => {
         "CREATE USER IF NOT EXISTS 'ldap'@'%' IDENTIFIED WITH `authentication_ldap_simple` AS 'uid=l,dc=x'",
       ]),
     );
-    expect(rightChanges(all, NO_ACCOUNTS).length).toBe(all.grants.length + 10);
+    expect(grantChanges(all, NO_ACCOUNTS).length).toBe(all.grants.length + 10);
   });
 
   it('default roles, and no others', async () => {
     const sql = real();
     const users = (await readAccounts(sql)).users.filter(({ name }) => name === 'ann');
-    const habits = await readHabits(sql, users);
+    const habits = await readLoginSettings(sql, users);
     const fresh = habits.map(one => ({ ...one, defaultRoles: [], properties: { catalog: 'default_catalog' } }));
-    const statements = statementsOf(habitChanges(habits, fresh));
+    const statements = statementsOf(loginSettingChanges(habits, fresh));
     expect([users[0]?.roles, statements, untried(statements)]).toEqual([
       ['db_admin', 'analyst'],
       ["SET DEFAULT ROLE 'analyst' TO 'ann'@'%'", "SET PROPERTY FOR 'ann' 'max_user_connections' = '7'"],
@@ -82,14 +83,14 @@ describe('what a real StarRocks shows becomes statements that it takes', () => {
   });
 
   it('resource groups, also one without a classifier', async () => {
-    const groups = (await readGroups(real())).filter(({ name }) => /^rg_(all|etl|mv)$/.test(name));
-    const statements = statementsOf(groupChanges(groups, []));
+    const groups = (await readResourceGroups(real())).filter(({ name }) => /^rg_(all|etl|mv)$/.test(name));
+    const statements = statementsOf(resourceGroupChanges(groups, []));
     expect([statements.length, untried(statements)]).toEqual([3, []]);
   });
 
   it('routine loads, without the digit 0 as their escape character', async () => {
-    const statements = (await readLoads(real(), 'sales')).map(load =>
-      loadNote(load).replace(/.*?: (?=CREATE)|;$/g, ''),
+    const statements = (await readRoutineLoads(real(), 'sales')).map(load =>
+      routineLoadNote(load).replace(/.*?: (?=CREATE)|;$/g, ''),
     );
     expect([statements.length, untried(statements)]).toEqual([2, []]);
     expect(statements.join()).not.toContain('escape');
@@ -97,9 +98,9 @@ describe('what a real StarRocks shows becomes statements that it takes', () => {
 
   it('a materialized view, with no more replicas than there are BEs', async () => {
     const name = { database: 'sales', table: 'mv_cust' };
-    const view = { ...name, type: 'MATERIALIZED_VIEW', text: await createText(real(), name) };
-    expect(untried(viewChange(view, 3).statements)).toEqual([]);
-    expect(viewChange(view, 1).statements[1]).toContain('"replication_num" = "1"');
+    const view = { ...name, type: 'MATERIALIZED_VIEW', text: await showCreateTable(real(), name) };
+    expect(untried(createViewChange(view, 3).statements)).toEqual([]);
+    expect(createViewChange(view, 1).statements[1]).toContain('"replication_num" = "1"');
   });
 });
 
@@ -121,24 +122,26 @@ it('finds each kind of expiry', async () => {
 });
 
 it('names the tasks of people, and an external table whose password StarRocks hides', async () => {
-  expect(await NOT_KEPT['scheduled tasks']?.(real())).toEqual([
+  expect(await NAME_ONLY_READERS['scheduled tasks']?.(real())).toEqual([
     { what: expect.stringMatching(/^the task nightly /), database: 'sales' },
   ]);
   const name = { database: 'reports', table: 'my' };
-  expect(lacksSecret({ ...name, type: 'MYSQL', text: await createText(real(), name) })).toBe(true);
+  expect(hasHiddenPassword({ ...name, type: 'MYSQL', text: await showCreateTable(real(), name) })).toBe(true);
 });
 
 it('a routine load goes on behind the last offset that it has loaded', () => {
   const job = { clauses: '', properties: {}, kafka: { kafka_offsets: 'OFFSET_BEGINNING' } };
   const progress = { 0: '9007199254740993', 1: 'OFFSET_ZERO' };
-  expect(loadNote({ database: 'a', table: 'b', name: 'c', state: 'RUNNING', progress, job })).toContain(
+  expect(routineLoadNote({ database: 'a', table: 'b', name: 'c', state: 'RUNNING', progress, job })).toContain(
     "('kafka_offsets' = '9007199254740994,0', 'kafka_partitions' = '0,1')",
   );
 });
 
 describe('a right', () => {
   const read = (object: string, Catalog = 'default_catalog') => {
-    const { grants, others } = readRights([{ Catalog, Grants: `GRANT DROP ON ${object} TO ROLE 'a'` }], { role: 'a' });
+    const { grants, others } = parseGrantRows([{ Catalog, Grants: `GRANT DROP ON ${object} TO ROLE 'a'` }], {
+      role: 'a',
+    });
     return [grants.map(grantStatement), others.length];
   };
 
@@ -158,7 +161,7 @@ describe('a right', () => {
 it('the roles of its own session are not taken for those of a user', async () => {
   const user = { name: 'ann', host: '%', isDomain: false, login: 'open', roles: ['db_admin'] } as const;
   const query = async (sql: string) => (sql.startsWith('SELECT') ? [{ who: "'dep'@'%'", roles: 'db_admin' }] : []);
-  expect(await readHabits({ query, close: () => undefined }, [user])).toMatchObject([{ defaultRoles: null }]);
+  expect(await readLoginSettings({ query, close: () => undefined }, [user])).toMatchObject([{ defaultRoles: null }]);
 });
 
 it('a view that reads a later one gets another try', async () => {
@@ -168,7 +171,7 @@ it('a view that reads a later one gets another try', async () => {
     made.push(view);
     return [];
   };
-  const refused = await sendAll(
+  const refused = await sendChangesWithRetry(
     { query },
     ['first', 'second', 'never'].map(what => ({ what, statements: [what] })),
   );

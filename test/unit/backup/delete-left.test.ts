@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { backupName, repositoryName } from '#deploy/starrocks/backup/manifest.ts';
 import { snapshotName } from '#deploy/starrocks/backup/snapshot-job.ts';
-import { BackupNote } from '#deploy/starrocks/backup/unfinished.ts';
+import { BackupProgressRecord } from '#deploy/starrocks/backup/unfinished.ts';
 import { bucketFor, clusterWithBucket, desired, manifests, play, run, starrocks } from './cluster-with-bucket.ts';
 
 clusterWithBucket();
@@ -31,7 +31,7 @@ it('what failed runs have left is deleted, and nothing that somebody needs', asy
   const note = async (database: string, hours: number) => {
     const { name, snapshot } = await failedRun(database, hours);
     const snapshots = { [database]: { snapshot, id: '1', tables: [], missing: [], resumed: false } };
-    await BackupNote.take(bucket(), { name, cluster_id: 'another', snapshots });
+    await BackupProgressRecord.take(bucket(), { name, cluster_id: 'another', snapshots });
     return name;
   };
   const resumed = await note('noted', 30);

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { type Backup, repositoryName } from '#deploy/starrocks/backup/manifest.ts';
-import { surplus } from '#deploy/starrocks/backup/surplus.ts';
+import { surplusBackups } from '#deploy/starrocks/backup/surplus.ts';
 import { bucketFor, clusterWithBucket, desired, manifests, own, play, run, starrocks } from './cluster-with-bucket.ts';
 
 const backup = (day: number, more: Partial<Backup> = {}): Backup => ({
@@ -11,7 +11,8 @@ const backup = (day: number, more: Partial<Backup> = {}): Backup => ({
 });
 
 describe('backups that nobody needs any more', () => {
-  const days = (all: readonly Backup[], keep: number) => surplus(all, keep).map(({ name }) => Number(name.slice(6, 8)));
+  const days = (all: readonly Backup[], keep: number) =>
+    surplusBackups(all, keep).map(({ name }) => Number(name.slice(6, 8)));
   const missing = [{ what: 'hr', why: 'no healthy replica' }];
 
   it('are older than those that cluster.yaml keeps', () => {

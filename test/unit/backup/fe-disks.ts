@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { LongConnection } from '#deploy/ssh/connect.ts';
+import type { StreamingConnection } from '#deploy/ssh/connect.ts';
 import { known, unknown, type World } from '#deploy/world/world.ts';
 import { removeFolder } from '../../remove-folder.ts';
 
@@ -42,16 +42,16 @@ export class FeDisks {
 
   hosts = (): World['hosts'] => Object.fromEntries(Object.keys(this.#hosts).map(one => [one, this.seen(one)]));
 
-  connection(address: string): LongConnection {
-    const attach: LongConnection['attach'] = async (command, to) => {
+  connection(address: string): StreamingConnection {
+    const attach: StreamingConnection['attach'] = async (command, to) => {
       const here = command.replaceAll('/opt/', `${this.#root}/${address}/`);
       const child = spawn('sh', ['-c', `echo 'Welcome!'; ${here}`]);
       child.stdin.on('error', () => undefined);
       child.stdout.pipe(to.stdout, { end: false });
       child.stderr.pipe(to.stderr, { end: false });
-      return { input: child.stdin, over: new Promise(done => child.once('close', done)) };
+      return { input: child.stdin, exitCode: new Promise(done => child.once('close', done)) };
     };
-    return { attach } as LongConnection;
+    return { attach } as StreamingConnection;
   }
 
   remove(): void {

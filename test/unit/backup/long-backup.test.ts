@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { runBackup } from '#deploy/backup/back-up.ts';
-import { Connected } from '#deploy/backup/connected.ts';
+import { BackupConnections } from '#deploy/backup/connected.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
-import { stillNeeded, unfinishedBackups } from '#deploy/starrocks/backup/unfinished.ts';
-import { amountText } from '#deploy/starrocks/backup/upload-meter.ts';
+import { resumableFiles, unfinishedBackups } from '#deploy/starrocks/backup/unfinished.ts';
+import { uploadProgressText } from '#deploy/starrocks/backup/upload-meter.ts';
 import {
   bucketFor,
   clusterWithBucket,
@@ -35,7 +35,7 @@ function backUp(hear: (doing: string, stop: () => void) => void = () => undefine
     ...optionsOf(cancel.signal, false, ({ doing }) => hear(doing ?? '', () => cancel.abort())),
     ...more,
   };
-  return runBackup(options, { pace, connected: new Connected(options, gap) });
+  return runBackup(options, { pace, connected: new BackupConnections(options, gap) });
 }
 
 /** Holds the uploads of all snapshots of a day. */
@@ -123,7 +123,10 @@ describe('an interrupted run', () => {
   it('needs its files for four days', async () => {
     await interrupted();
     const needed = async (hours: number) => {
-      const { names, snapshots } = await stillNeeded(bucketFor(desired.cluster), new Date(Date.now() + hours * HOUR));
+      const { names, snapshots } = await resumableFiles(
+        bucketFor(desired.cluster),
+        new Date(Date.now() + hours * HOUR),
+      );
       return [names.size, snapshots.size];
     };
     expect([await needed(95), await needed(97)]).toEqual([
@@ -184,8 +187,8 @@ describe('a long upload', () => {
       { ms: 0, bytes: TB },
       { ms: HOUR, bytes: 1.25 * TB },
     ];
-    expect(amountText(readings, 5 * TB)).toBe('1.3 TB of about 5.0 TB, 72.8 MB/s, 15 h to go');
-    expect([amountText(readings, 0), amountText([], TB)]).toEqual(['1.3 TB, 72.8 MB/s', null]);
+    expect(uploadProgressText(readings, 5 * TB)).toBe('1.3 TB of about 5.0 TB, 72.8 MB/s, 15 h to go');
+    expect([uploadProgressText(readings, 0), uploadProgressText([], TB)]).toEqual(['1.3 TB, 72.8 MB/s', null]);
   });
 });
 

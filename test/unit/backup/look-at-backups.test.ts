@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { Machines } from '#deploy/run/fleet.ts';
-import { lookAtBackups } from '#deploy/run/look-at-backups.ts';
-import { runReport } from '#deploy/run/make-report.ts';
-import { newState } from '#deploy/run/run-state.ts';
+import { ClusterMachines } from '#deploy/run/fleet.ts';
+import { checkBackupStatus } from '#deploy/run/look-at-backups.ts';
+import { buildRunReport } from '#deploy/run/make-report.ts';
+import { newRunState } from '#deploy/run/run-state.ts';
 import type { Verb } from '#deploy/verbs.ts';
 import { clusterWithBucket, nobody, optionsOf, run } from './cluster-with-bucket.ts';
 
@@ -10,8 +10,8 @@ clusterWithBucket();
 
 const look = async (mode: Verb, more: object = {}) => {
   const options = { ...optionsOf(new AbortController().signal, false, nobody), mode, ...more };
-  const found = await lookAtBackups(options, new Machines(options));
-  return { ...found, report: runReport(options, { unreached: new Map() }, { ...newState(), ...found }) };
+  const found = await checkBackupStatus(options, new ClusterMachines(options));
+  return { ...found, report: buildRunReport(options, { unreached: new Map() }, { ...newRunState(), ...found }) };
 };
 
 it('a cluster without a backup differs from its cluster.yaml', async () => {

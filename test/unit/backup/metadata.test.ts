@@ -3,8 +3,8 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { writeImage } from '#deploy/machine/metadata-image.ts';
-import { seal, unseal } from '#deploy/starrocks/backup/sealed-archive.ts';
+import { writeMetadataImage } from '#deploy/machine/metadata-image.ts';
+import { downloadDecrypted, uploadEncrypted } from '#deploy/starrocks/backup/sealed-archive.ts';
 import {
   bucketFor,
   clusterWithBucket,
@@ -82,10 +82,10 @@ describe('the metadata of the FEs', () => {
     const archive = async function* (text: string) {
       yield Buffer.from(text);
     };
-    const sealed = await seal(archive('of monday'), place);
-    await seal(archive('of tuesday'), place);
+    const sealed = await uploadEncrypted(archive('of monday'), place);
+    await uploadEncrypted(archive('of tuesday'), place);
     const read = async () => {
-      for await (const _chunk of unseal(sealed, place));
+      for await (const _chunk of downloadDecrypted(sealed, place));
     };
     await expect(read()).rejects.toThrow('cannot be read');
   });
@@ -98,7 +98,7 @@ describe('the metadata of the FEs', () => {
     const cut = async function* () {
       yield execFileSync('tar', ['-C', meta, '-cf', '-', 'image/v2', 'image/ROLE']);
     };
-    const writing = writeImage({ host, connection: disks.connection(host.address) }, `${meta}.backup-1`, cut());
+    const writing = writeMetadataImage({ host, connection: disks.connection(host.address) }, `${meta}.backup-1`, cut());
     await expect(writing).rejects.toThrow('the archive is cut off');
     expect(existsSync(`${meta}.backup-1`)).toBe(false);
   });

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { otherBackups } from '#deploy/repository/other-backups.ts';
-import { Machines } from '#deploy/run/fleet.ts';
-import { lookAtBackups } from '#deploy/run/look-at-backups.ts';
+import { parseOtherClusterBackups } from '#deploy/repository/other-backups.ts';
+import { ClusterMachines } from '#deploy/run/fleet.ts';
+import { checkBackupStatus } from '#deploy/run/look-at-backups.ts';
 import type { Backup } from '#deploy/starrocks/backup/manifest.ts';
-import { withOwners } from '#deploy/starrocks/backup/whose-backup.ts';
+import { markForeignBackups } from '#deploy/starrocks/backup/whose-backup.ts';
 import {
   clusterWithBucket,
   desired,
@@ -43,7 +43,7 @@ describe('clusters of one name in one folder', () => {
   it('one that was founded anew has no backup, and restores that of the lost one', async () => {
     const lost = await backUpAs('1');
     play.id = '2';
-    const { findings } = await lookAtBackups({ ...options(), mode: 'status' }, new Machines(options()));
+    const { findings } = await checkBackupStatus({ ...options(), mode: 'status' }, new ClusterMachines(options()));
     expect(findings).toMatchObject([{ kind: 'no-new-backup', found: 'none' }]);
     expect(await restored({ what: 'hr.people' })).toMatchObject({
       problems: [],
@@ -65,7 +65,8 @@ describe('clusters of one name in one folder', () => {
 it('a backup without an id is of the cluster whose FE gave its metadata, and was a member then', () => {
   const backup = { name: '20261224T010000Z', metadata: { host: '10.0.0.1' } } as Backup;
   const isForeign = (host: string, joined: string) =>
-    withOwners([backup], { id: '1', frontends: [{ host, name: `${host}_9010_${Date.parse(joined)}` }] })[0]?.foreign;
+    markForeignBackups([backup], { id: '1', frontends: [{ host, name: `${host}_9010_${Date.parse(joined)}` }] })[0]
+      ?.foreign;
   expect([
     isForeign('10.0.0.1', '2026-12-01'),
     isForeign('10.0.0.1', '2026-12-25'),
@@ -81,7 +82,7 @@ describe('the backups of another cluster', () => {
     const before = own();
     const from = `s3://starrocks/${play.folder}/${desired.cluster}`;
     const staging = { ...desired, cluster: 'staging' };
-    const source = otherBackups(from, staging, { ...keys(), RESTORE_ENDPOINT: s3.endpoint });
+    const source = parseOtherClusterBackups(from, staging, { ...keys(), RESTORE_ENDPOINT: s3.endpoint });
     [play.id, starrocks.databases, starrocks.repository, fe.statements.length] = ['2', {}, null, 0];
     const more = { desired: { ...options().desired, cluster: staging }, service_secrets: {} };
     const report = await restored({ what: 'hr', from }, { ...more, ...(source && { source }) });
@@ -96,14 +97,19 @@ describe('the backups of another cluster', () => {
 
   it('are named by their folder, at the service of this cluster', () => {
     const { cluster } = options().desired;
-    expect(otherBackups('20261224T010000Z', cluster, {})).toBeNull();
-    expect(otherBackups('s3://backups/a/b/shop/20261224T010000Z/', cluster, keys())).toMatchObject({
+    expect(parseOtherClusterBackups('20261224T010000Z', cluster, {})).toBeNull();
+    expect(parseOtherClusterBackups('s3://backups/a/b/shop/20261224T010000Z/', cluster, keys())).toMatchObject({
       ...{ location: 's3://backups/a/b', cluster: 'shop', name: '20261224T010000Z' },
       properties: { 'aws.s3.endpoint': s3.endpoint },
     });
-    expect(otherBackups('s3://backups/shop', cluster, keys())).toMatchObject({ location: 's3://backups', name: '' });
-    expect(() => otherBackups('s3://backups', cluster, keys())).toThrow('is neither the name of a backup');
-    expect(() => otherBackups('s3://backups/shop', cluster, {})).toThrow('has no keys for the backups of shop');
-    expect(() => otherBackups('s3://backups/shop', desired, keys())).toThrow('does not know which service');
+    expect(parseOtherClusterBackups('s3://backups/shop', cluster, keys())).toMatchObject({
+      location: 's3://backups',
+      name: '',
+    });
+    expect(() => parseOtherClusterBackups('s3://backups', cluster, keys())).toThrow('is neither the name of a backup');
+    expect(() => parseOtherClusterBackups('s3://backups/shop', cluster, {})).toThrow(
+      'has no keys for the backups of shop',
+    );
+    expect(() => parseOtherClusterBackups('s3://backups/shop', desired, keys())).toThrow('does not know which service');
   });
 });

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { Connected } from '#deploy/backup/connected.ts';
-import { runProof } from '#deploy/backup/prove-newest.ts';
+import { BackupConnections } from '#deploy/backup/connected.ts';
+import { runBackupProof } from '#deploy/backup/prove-newest.ts';
 import type { OnProgress } from '#deploy/run/contract.ts';
-import { chooseSample, type Sample } from '#deploy/starrocks/backup/choose-sample.ts';
+import { chooseSample, type SamplePartition } from '#deploy/starrocks/backup/choose-sample.ts';
 import { isProofDatabase } from '#deploy/starrocks/backup/proof-database.ts';
 import {
   bucketFor,
@@ -23,7 +23,7 @@ clusterWithBucket();
 
 const prove = (signal = new AbortController().signal) => {
   const options = optionsOf(signal, false, nobody);
-  return runProof(options, { pace: quick, connected: new Connected(options, gap) });
+  return runBackupProof(options, { pace: quick, connected: new BackupConnections(options, gap) });
 };
 const proofs = () => Object.keys(starrocks.databases).filter(isProofDatabase);
 const notes = () => own().filter(name => /proofs\/.*\.json\._S3rver_object$/.test(name));
@@ -118,7 +118,7 @@ describe('what a proof brings back', () => {
     const options = optionsOf(new AbortController().signal, false, onProgress);
     // Time enough for the other run to say that it lives.
     const pace = { pollMs: 100, stillMs: 5000 };
-    const report = await runProof(options, { pace, connected: new Connected(options, gap) });
+    const report = await runBackupProof(options, { pace, connected: new BackupConnections(options, gap) });
     expect([told === null, report.outcome, proofs()]).toEqual([false, 'changed', [abandoned]]);
   });
 
@@ -140,11 +140,11 @@ describe('what a proof brings back', () => {
 
 describe('the part that comes back', () => {
   const GB = 2 ** 30;
-  const sample = (table: string, gigabytes: number, more: Partial<Sample> = {}): Sample => ({
+  const sample = (table: string, gigabytes: number, more: Partial<SamplePartition> = {}): SamplePartition => ({
     ...{ database: 'sales', table, partition: null, bytes: gigabytes * GB, unchanged: true },
     ...more,
   });
-  const names = (all: readonly Sample[], seed = 'a', free = 1000 * GB) =>
+  const names = (all: readonly SamplePartition[], seed = 'a', free = 1000 * GB) =>
     chooseSample(all, seed, free).map(({ table }) => table);
 
   it('is another one each time, and a table at most once', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { checkLogging, repositoryProperties } from '#deploy/starrocks/backup/backup-repository.ts';
+import { checkKeysStayOutOfLogs, repositoryProperties } from '#deploy/starrocks/backup/backup-repository.ts';
 
 const secrets = { 'aws.s3.access_key': 'id', 'aws.s3.secret_key': 'geheim' };
 const settings = (properties: Readonly<Record<string, string>> = {}) => ({ location: 's3://b/a', properties, secrets });
@@ -7,7 +7,7 @@ const settings = (properties: Readonly<Record<string, string>> = {}) => ({ locat
 describe('the keys of the bucket', () => {
   const accepts = (release: string, properties = {}) => {
     try {
-      checkLogging(release, settings(properties));
+      checkKeysStayOutOfLogs(release, settings(properties));
       return true;
     } catch {
       return false;

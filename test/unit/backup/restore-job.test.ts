@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { ClusterSql } from '#deploy/starrocks/backup/cluster-sql.ts';
-import { restoreEnded } from '#deploy/starrocks/backup/restore-job.ts';
+import { waitForRestore } from '#deploy/starrocks/backup/restore-job.ts';
 import type { SqlRow } from '#deploy/starrocks/rows.ts';
 import { dial, type FakeFe, fakeFe } from '../starrocks/fake-fe.ts';
 
@@ -47,7 +47,7 @@ afterEach(async () => {
 });
 
 const ended = (stillMs = 3_600_000) =>
-  restoreEnded(
+  waitForRestore(
     { database: 'sales', snapshot: 'sales_1' },
     { sql, pace: { pollMs: 1, stillMs }, signal: AbortSignal.timeout(4000), doing: what => told.push(what) },
   );

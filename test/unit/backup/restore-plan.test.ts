@@ -1,16 +1,21 @@
 import { describe, expect, it } from 'vitest';
 import { compareRows } from '#deploy/starrocks/backup/compare-rows.ts';
-import type { Manifest } from '#deploy/starrocks/backup/manifest.ts';
-import { asItWas, besideOf, planRestore, readPart } from '#deploy/starrocks/backup/restore-plan.ts';
+import type { BackupManifest } from '#deploy/starrocks/backup/manifest.ts';
+import {
+  parseRestoreScope,
+  planRestore,
+  plansUnderOriginalNames,
+  swappableTable,
+} from '#deploy/starrocks/backup/restore-plan.ts';
 
 const copied = (...tables: readonly string[]) => ({ snapshot: 's', timestamp: 't', as_of: '', tables });
-const manifest: Manifest = {
+const manifest: BackupManifest = {
   ...{ format: 1, name: '20261224T010000Z', cluster: 'a', release: '4.1.8', repository: 'r', missing: [] },
   databases: { sales: copied('orders', 'a.b'), hr: copied('people') },
 };
 const planned = (what: string, present: Readonly<Record<string, readonly string[]>>, databases?: readonly string[]) => {
-  const part = readPart(what, databases);
-  return planRestore(part, asItWas(part, manifest), new Map(Object.entries(present)));
+  const part = parseRestoreScope(what, databases);
+  return planRestore(part, plansUnderOriginalNames(part, manifest), new Map(Object.entries(present)));
 };
 const plan = (
   what: string,
@@ -69,9 +74,9 @@ it('brings chosen databases back, beside others that have tables', () => {
 
 it('tells which table has a restored one beside it', () => {
   const [one] = planned('sales.orders', { sales: ['orders'] });
-  expect(one && besideOf(one)).toBe('sales.orders');
+  expect(one && swappableTable(one)).toBe('sales.orders');
   const [free] = planned('sales.orders', {});
-  expect(free && besideOf(free)).toBeNull();
+  expect(free && swappableTable(free)).toBeNull();
 });
 
 const partitionsOf = (versions: Readonly<Record<string, number>>) =>

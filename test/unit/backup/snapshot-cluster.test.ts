@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { runBackup } from '#deploy/backup/back-up.ts';
-import { Connected } from '#deploy/backup/connected.ts';
-import { listText } from '#deploy/backup/list-text.ts';
+import { BackupConnections } from '#deploy/backup/connected.ts';
+import { backupListText } from '#deploy/backup/list-text.ts';
 import { runRestore } from '#deploy/backup/restore.ts';
 import { clusterWithBucket, fe, gap, manifests, nobody, optionsOf, quick, starrocks } from './cluster-with-bucket.ts';
 
@@ -13,7 +13,7 @@ const options = () => {
   const shared_data = { location: 's3://lake/data', properties: {}, secrets: {} };
   return { ...given, desired: { ...given.desired, cluster: { ...given.desired.cluster, shared_data } } };
 };
-const means = (of: ReturnType<typeof options>) => ({ pace: quick, connected: new Connected(of, gap) });
+const means = (of: ReturnType<typeof options>) => ({ pace: quick, connected: new BackupConnections(of, gap) });
 /** ClusterSnapshotAnalyzer.java */
 const ALREADY_ON = 'Getting analyzing error. Detail message: Automated snapshot has been turn on.';
 const snapshot = (made: string) => ({
@@ -34,7 +34,7 @@ it('a cluster on object storage keeps snapshots of itself, and the bucket knows 
     const report = await runBackup(next, means(next));
     expect(report.dangers).toEqual([expect.stringContaining('saves a lost cluster, and no single table')]);
   }
-  expect(listText(await manifests())).toBe(
+  expect(backupListText(await manifests())).toBe(
     '2026-12-24 01:00 UTC  the whole cluster, in s3://starrocks/test/meta/image/one',
   );
 });

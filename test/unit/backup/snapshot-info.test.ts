@@ -2,9 +2,13 @@ import { expect, it } from 'vitest';
 import type { BackupBucket } from '#deploy/starrocks/backup/backup-bucket.ts';
 import type { ClusterSql } from '#deploy/starrocks/backup/cluster-sql.ts';
 import { compareRows } from '#deploy/starrocks/backup/compare-rows.ts';
-import { readPartitions, SHADOW } from '#deploy/starrocks/backup/partitions.ts';
-import { samplesOf } from '#deploy/starrocks/backup/samples.ts';
-import { type SnapshotInfo, spoiltTables, versionsIn } from '#deploy/starrocks/backup/snapshot-info.ts';
+import { readPartitions, SHADOW_PARTITION } from '#deploy/starrocks/backup/partitions.ts';
+import { sampleCandidates } from '#deploy/starrocks/backup/samples.ts';
+import {
+  type SnapshotInfo,
+  snapshotPartitionVersions,
+  tablesWithGarbledNames,
+} from '#deploy/starrocks/backup/snapshot-info.ts';
 
 const part = (id: number, version: number, index = 'orders') => ({
   id,
@@ -31,17 +35,17 @@ const sqlWith = (...rows: readonly (readonly [name: string, id: number, version:
 it('a partition of several parts has one version in the cluster and in a snapshot, and a size in both forms', async () => {
   const info = infoOf({ orders: { p1: { ...part(8, 3), subPartitions: { 10: part(10, 2), 9: part(9, 3) } } } });
   const now = await readPartitions(
-    sqlWith(['p1', 9, 3, '118662'], ['p1', 10, 2, '3KB'], [SHADOW, 11, 1, '0']),
+    sqlWith(['p1', 9, 3, '118662'], ['p1', 10, 2, '3KB'], [SHADOW_PARTITION, 11, 1, '0']),
     'sales',
   );
-  expect(versionsIn(info).get('orders')).toEqual(new Map([['p1', { version: 4, ids: '9 10' }]]));
+  expect(snapshotPartitionVersions(info).get('orders')).toEqual(new Map([['p1', { version: 4, ids: '9 10' }]]));
   expect(now.get('orders')).toEqual(new Map([['p1', { version: 4, ids: '9 10', bytes: 39_554 + 1024 }]]));
 });
 
 it('a spoilt name is found at a table, a partition, a rollup and a view, and a real question mark is none', () => {
   const good = { 'why?': { 'why?': part(1, 2, 'why?') } };
   const spoilt = (tables: Parameters<typeof infoOf>[0], name: string) =>
-    spoiltTables(infoOf({ ...good, ...tables }), ['why?', name]);
+    tablesWithGarbledNames(infoOf({ ...good, ...tables }), ['why?', name]);
   expect(spoilt({ 明细: { 明细: part(2, 2, '明细') } }, '明细')).toBeNull();
   expect(spoilt({ '??': { '??': part(2, 2, '??') } }, '明细')).toEqual(['明细']);
   expect(spoilt({ orders: { 'p??': part(2, 2) } }, 'orders')).toEqual(['orders']);
@@ -61,7 +65,7 @@ it('a proof takes sizes from the bucket, and no partition whose size is unknown'
   const bucket = { snapshotObjects: () => [objects] } as unknown as BackupBucket;
   const orders = { truncated: [2, 9, '10'], orders: [2, 9, '20'], unknown: [2, 9, '30'], empty: [1, 0, '40'] } as const;
   const databases = { sales: { snapshot: 's', timestamp: '', as_of: '', tables: ['orders'] } };
-  const samples = await samplesOf(
+  const samples = await sampleCandidates(
     { sql: sqlWith(['truncated', 50, 1, '0']), bucket },
     { databases },
     { sales: { orders } },
@@ -77,7 +81,7 @@ it('a restored partition that the backup has no count of is unknown, and the one
     ['p1', { version: 2 }],
     ['busy', { version: 9 }],
   ]);
-  const before = { p1: [2, 30], [SHADOW]: [1, 0] } as const;
+  const before = { p1: [2, 30], [SHADOW_PARTITION]: [1, 0] } as const;
   const now = { name: 'orders', partitions, rows: { p1: [2, 30], busy: [9, 5] } as const };
   expect(compareRows({ name: 'orders', before }, now)).toEqual({ equal: 1, rows: 30, unknown: 1, lost: [] });
 });

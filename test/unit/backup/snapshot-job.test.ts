@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { backupStatement, begunAt, namedIn, progressOf, snapshotName } from '#deploy/starrocks/backup/snapshot-job.ts';
+import {
+  backupStatement,
+  jobProgress,
+  snapshotName,
+  snapshotStartTime,
+  tablesNamedIn,
+} from '#deploy/starrocks/backup/snapshot-job.ts';
 
 const noon = new Date('2026-12-24T12:00:00.123Z');
 
@@ -11,8 +17,8 @@ describe('the name of a snapshot', () => {
   });
 
   it('tells when it was begun, and whether this program did it', () => {
-    for (const isPart of [true, false]) expect(begunAt(snapshotName('a', noon, isPart))).toEqual(noon);
-    expect(begunAt('monday')).toBeNull();
+    for (const isPart of [true, false]) expect(snapshotStartTime(snapshotName('a', noon, isPart))).toEqual(noon);
+    expect(snapshotStartTime('monday')).toBeNull();
   });
 });
 
@@ -21,25 +27,26 @@ describe('the progress of a job', () => {
 
   it('hangs if an upload shows an error and nothing moves, and where StarRocks hides errors', () => {
     const error = { TaskErrMsg: '[10001: Access Denied.]', UnfinishedTasks: '10001=10002' };
-    expect(progressOf(row('UPLOADING', error), false).kind).toBe('running');
-    expect(progressOf(row('UPLOADING', error), true)).toEqual({ kind: 'hangs', why: 'Access Denied' });
-    expect(progressOf(row('UPLOAD_INFO'), true)).toMatchObject({ kind: 'hangs' });
+    expect(jobProgress(row('UPLOADING', error), false).kind).toBe('running');
+    expect(jobProgress(row('UPLOADING', error), true)).toEqual({ kind: 'hangs', why: 'Access Denied' });
+    expect(jobProgress(row('UPLOAD_INFO'), true)).toMatchObject({ kind: 'hangs' });
   });
 
   it('is no worry as long as a large table uploads without an error', () => {
-    expect(progressOf(row('UPLOADING'), true)).toEqual({ kind: 'running', doing: 'uploading', error: null });
+    expect(jobProgress(row('UPLOADING'), true)).toEqual({ kind: 'running', doing: 'uploading', error: null });
   });
 
   it('is no worry for the error of a task that has succeeded since', () => {
     const TaskErrMsg = '[13047: Connection refused], [13048: 503 [SlowDown]]';
-    const waitingFor = (UnfinishedTasks: string) => progressOf(row('UPLOADING', { TaskErrMsg, UnfinishedTasks }), true);
+    const waitingFor = (UnfinishedTasks: string) =>
+      jobProgress(row('UPLOADING', { TaskErrMsg, UnfinishedTasks }), true);
     expect(waitingFor('13056=13047')).toMatchObject({ kind: 'running', error: null });
     expect(waitingFor('13056=10001, 13048=10001')).toEqual({ kind: 'hangs', why: '503 [SlowDown]' });
   });
 
   it('gives the reason of a failure in the words of StarRocks', () => {
     const status = '[NOT_FOUND, msg: table orders does not exist]';
-    expect(progressOf(row('CANCELLED', { Status: status }), false)).toEqual({
+    expect(jobProgress(row('CANCELLED', { Status: status }), false)).toEqual({
       kind: 'cancelled',
       why: 'table orders does not exist',
     });
@@ -57,5 +64,5 @@ it('keeps every name inside its quotes, and gives StarRocks three days', () => {
 
 it('finds the tables that a refusal names, and none whose name is only a part of a word', () => {
   const refusal = 'Table: orders_ext can not support backup restore, type: MYSQL';
-  expect(namedIn(refusal, ['orders', 'orders_ext', 'ext'])).toEqual(['orders_ext']);
+  expect(tablesNamedIn(refusal, ['orders', 'orders_ext', 'ext'])).toEqual(['orders_ext']);
 });

@@ -1,5 +1,5 @@
 import { beforeEach, expect, it } from 'vitest';
-import { questionOf } from '#deploy/report/question.ts';
+import { confirmationQuestion } from '#deploy/report/question.ts';
 import { clusterWithBucket, fe, play, restored, starrocks } from './cluster-with-bucket.ts';
 import { PlayedCatalog } from './played-catalog.ts';
 
@@ -22,7 +22,7 @@ it('names the table and both numbers of rows in its question, and changes nothin
   ];
   fe.answer = sql => (sql.startsWith('SHOW ROUTINE LOAD') ? loads : behind(sql));
   const report = await swap('sales.orders', true);
-  expect([report.outcome, changes(), questionOf(report)]).toEqual([
+  expect([report.outcome, changes(), confirmationQuestion(report)]).toEqual([
     'differs',
     [],
     'sales.orders has 5 rows, and the restored table 3 rows. The old one stays as orders_replaced. Replace sales.orders?',

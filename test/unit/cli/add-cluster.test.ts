@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { compile } from '#compiler/compile.ts';
-import { addCluster } from '#deploy/cli/add-cluster.ts';
+import { addClusterToRepository } from '#deploy/cli/add-cluster.ts';
 
 const before = process.cwd();
 let folder: string;
@@ -44,7 +44,7 @@ const hosts = '192.0.2.11,192.0.2.12,192.0.2.13';
 describe('init --cluster', () => {
   it('writes the cluster file and nothing else', async () => {
     const there = files();
-    expect(await addCluster('.', 'staging', { hosts, yes: true })).toBe(0);
+    expect(await addClusterToRepository('.', 'staging', { hosts, yes: true })).toBe(0);
     const path = 'clusters/staging/cluster.yaml';
     const text = readFileSync(path, 'utf8');
     expect(files()).toEqual(new Map([...there, [path, text]]));
@@ -64,17 +64,19 @@ describe('init --cluster', () => {
     ['a machine of another cluster', 'staging', { hosts: '192.0.2.2' }, 'E_CLUSTER_FILE'],
   ])('writes nothing for %s', async (_what, name, options, code) => {
     const there = files();
-    await expect(addCluster('.', name, { ...options, yes: true })).rejects.toMatchObject({ problem: { code } });
+    await expect(addClusterToRepository('.', name, { ...options, yes: true })).rejects.toMatchObject({
+      problem: { code },
+    });
     expect(files()).toEqual(there);
   });
 
   it('writes over no cluster, and into no folder without the program', async () => {
-    await addCluster('.', 'staging', { hosts, yes: true });
+    await addClusterToRepository('.', 'staging', { hosts, yes: true });
     const there = files();
-    await expect(addCluster('.', 'staging', { hosts, yes: true })).rejects.toMatchObject({
+    await expect(addClusterToRepository('.', 'staging', { hosts, yes: true })).rejects.toMatchObject({
       problem: { code: 'E_IN_THE_WAY' },
     });
-    await expect(addCluster('clusters', 'other', { hosts, yes: true })).rejects.toMatchObject({
+    await expect(addClusterToRepository('clusters', 'other', { hosts, yes: true })).rejects.toMatchObject({
       problem: { code: 'E_NO_REPOSITORY' },
     });
     expect(files()).toEqual(there);

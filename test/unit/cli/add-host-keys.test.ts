@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { withHostKeys } from '#deploy/cli/add-host-keys.ts';
-import { keysOf, knownHostsText, parseKnownHosts, typeOf } from '#deploy/ssh/known-hosts.ts';
+import { withAddedHostKeys } from '#deploy/cli/add-host-keys.ts';
+import { keyTypeOf, knownKeysOf, normalizeKnownHosts, parseKnownHosts } from '#deploy/ssh/known-hosts.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
 
 const key = () => {
   const blob = Buffer.from(keyPair().public.split(' ')[1] ?? '', 'base64');
-  return { type: typeOf(blob), blob };
+  return { type: keyTypeOf(blob), blob };
 };
 const [old, fresh] = [key(), key()];
 const line = `10.0.0.1 ${old.type} ${old.blob.toString('base64')}`;
@@ -21,16 +21,18 @@ describe('new host keys in a known_hosts file', () => {
     ['line ends of an old Mac', `${line}\r`],
     ['nothing', ''],
   ])('are known afterwards, and so are the old ones: %s', (_, text) => {
-    const next = withHostKeys(text, seen, 'known_hosts');
+    const next = withAddedHostKeys(text, seen, 'known_hosts');
     const known = parseKnownHosts(next);
-    expect(next.startsWith(knownHostsText(text))).toBe(true);
-    expect(keysOf(known, '10.0.0.2', 2222).keys).toEqual([fresh]);
-    expect(keysOf(known, '10.0.0.1', 22).keys).toEqual(text === '' ? [] : [old]);
+    expect(next.startsWith(normalizeKnownHosts(text))).toBe(true);
+    expect(knownKeysOf(known, '10.0.0.2', 2222).keys).toEqual([fresh]);
+    expect(knownKeysOf(known, '10.0.0.1', 22).keys).toEqual(text === '' ? [] : [old]);
     expect(next.includes('\r\n')).toBe(/\r\0?\n/.test(text));
   });
 
   it('are not called written where the file says that they are revoked', () => {
     const revoked = `@revoked * ${fresh.type} ${fresh.blob.toString('base64')}\n`;
-    expect(() => withHostKeys(revoked, seen, 'known_hosts')).toThrow(/was not changed: .+10\.0\.0\.2.+ is revoked/);
+    expect(() => withAddedHostKeys(revoked, seen, 'known_hosts')).toThrow(
+      /was not changed: .+10\.0\.0\.2.+ is revoked/,
+    );
   });
 });

@@ -61,7 +61,7 @@ it.each([
 
 it('hides what is drawn again and again while it waits', async () => {
   const seen: string[] = [];
-  module.hideForQuestions(() => {
+  module.hideDuringQuestions(() => {
     seen.push(`hidden after ${JSON.stringify(terminal.said)}`);
     return () => seen.push(`shown after ${JSON.stringify(terminal.said)}`);
   });

@@ -5,8 +5,8 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { checkGitHub, gitHubSteps } from '#deploy/cli/at-github.ts';
-import { repositoryOf } from '#deploy/github/server.ts';
+import { checkGitHubSettings, gitHubSetupSteps } from '#deploy/cli/at-github.ts';
+import { gitUrlRepository } from '#deploy/github/server.ts';
 
 /** What the repository acme/infra has, by path; what is not here is not there. */
 const complete: Readonly<Record<string, object>> = {
@@ -42,7 +42,7 @@ async function look(changes: Readonly<Record<string, object | undefined>> = {}, 
       answer === undefined ? [] : [[path, answer]],
     ),
   );
-  return checkGitHub({ repository: 'acme/infra', environment, password: true }, env);
+  return checkGitHubSettings({ repository: 'acme/infra', environment, password: true }, env);
 }
 
 const failing = async (changes: Readonly<Record<string, object | undefined>>) =>
@@ -129,7 +129,7 @@ describe('what the workflows need at GitHub', () => {
       ['environment starrocks-staging-approval', expect.stringContaining("/environments/starrocks-staging-approval'")],
     ]);
     // No command for one cluster touches the environment of another.
-    const lines = gitHubSteps('starrocks-staging').filter(line => /^ {2}gh .*(environments|--env)/.test(line));
+    const lines = gitHubSetupSteps('starrocks-staging').filter(line => /^ {2}gh .*(environments|--env)/.test(line));
     expect(lines.filter(line => !line.includes('starrocks-staging'))).toEqual([]);
   });
 
@@ -149,10 +149,10 @@ describe('what the workflows need at GitHub', () => {
   it('is not looked at without a token or an origin, and that is said', async () => {
     asked.length = 0;
     const used = { environment: 'starrocks', password: true };
-    expect(await checkGitHub({ ...used, repository: 'acme/infra' }, {})).toMatchObject([
+    expect(await checkGitHubSettings({ ...used, repository: 'acme/infra' }, {})).toMatchObject([
       { level: 'unknown', seen: expect.stringContaining('nothing was checked') },
     ]);
-    expect(await checkGitHub({ ...used, repository: null }, env)).toMatchObject([
+    expect(await checkGitHubSettings({ ...used, repository: null }, env)).toMatchObject([
       { level: 'unknown', seen: expect.stringContaining('no origin') },
     ]);
     expect(asked).toEqual([]);
@@ -168,7 +168,7 @@ describe('what the workflows need at GitHub', () => {
     vi.stubEnv('https_proxy', `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`);
     try {
       const used = { repository: 'acme/infra', environment: 'starrocks', password: true };
-      const found = await checkGitHub({ ...used, host: 'ghe.example' }, { GH_TOKEN: 'marked-token' });
+      const found = await checkGitHubSettings({ ...used, host: 'ghe.example' }, { GH_TOKEN: 'marked-token' });
       expect(found).toMatchObject([{ level: 'unknown', seen: expect.stringContaining('so it got no token') }]);
       expect(new Set(reached)).toEqual(new Set(['ghe.example:443']));
     } finally {
@@ -183,7 +183,7 @@ describe('what the workflows need at GitHub', () => {
     ['ssh://git@ghe.example/acme/infra', 'acme/infra'],
     ['', null],
   ])('is looked for in the repository of %j', (origin, expected) => {
-    expect(repositoryOf(origin)).toBe(expected);
+    expect(gitUrlRepository(origin)).toBe(expected);
   });
 });
 
@@ -200,7 +200,7 @@ describe('the commands for a person who begins', () => {
     ]);
     // One is there only while root's password changes, the others for clusters with `backup`.
     for (const name of ['STARROCKS_PASSWORD_NEW', 'BACKUP_ACCESS_KEY', 'BACKUP_SECRET_KEY']) used.delete(name);
-    for (const name of used) expect(gitHubSteps('starrocks').join('\n')).toContain(` set ${name} `);
+    for (const name of used) expect(gitHubSetupSteps('starrocks').join('\n')).toContain(` set ${name} `);
   });
 
   it('reach gh as they are written: no shell makes anything else of brackets and braces', () => {
@@ -212,7 +212,7 @@ describe('the commands for a person who begins', () => {
         '#!/bin/sh\n[ "$2" != user ] || { echo 42; exit; }\nprintf "<%s>" "$@" >>"$SAID"; echo >>"$SAID"\n';
       writeFileSync(join(folder, 'gh'), script, { mode: 0o755 });
       const said = join(folder, 'said');
-      const lines = gitHubSteps('starrocks').filter(line => line.startsWith('  gh '));
+      const lines = gitHubSetupSteps('starrocks').filter(line => line.startsWith('  gh '));
       // Where a pattern that matches nothing is an error, as in zsh.
       const ran = spawnSync('bash', ['-c', `shopt -s failglob\n${lines.join('\n')}`], {
         env: { PATH: `${folder}:${process.env['PATH']}`, HOME: folder, SAID: said },

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Command } from 'commander';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { acceptClusterName, runForClusters } from '#deploy/cli/choose-clusters.ts';
+import { addClusterNameOption, runForClusters } from '#deploy/cli/choose-clusters.ts';
 import { COMMANDS } from '#deploy/cli/command-list.ts';
 
 let folder: string;
@@ -51,7 +51,7 @@ async function run(...words: string[]): Promise<string[]> {
         seen.push(`${cluster} ${generated} ${knownHosts}`);
         process.exitCode = cluster.includes('staging') ? 2 : 0;
       });
-  acceptClusterName(program);
+  addClusterNameOption(program);
   process.exitCode = await runForClusters(program, COMMANDS, words);
   return seen;
 }

@@ -1,16 +1,17 @@
 import { expect, it } from 'vitest';
-import { summary } from '#deploy/cli/commands/exec.ts';
-import { problem } from '#deploy/error.ts';
+import { summariseOutcomes } from '#deploy/cli/commands/exec.ts';
+import { makeProblem } from '#deploy/error.ts';
 
 const gone = (host: string) =>
-  problem({ code: 'E_UNREACHABLE', host, message: `${host} cannot be reached.`, hint: 'Start that machine.' });
+  makeProblem({ code: 'E_UNREACHABLE', host, message: `${host} cannot be reached.`, hint: 'Start that machine.' });
 
 it('a summary of many machines names each cause once', () => {
-  const outcomes = new Map<string, Parameters<typeof summary>[0] extends ReadonlyMap<string, infer O> ? O : never>(
-    Array.from({ length: 30 }, (_, at) => [`10.0.0.${at + 1}`, at < 20 ? 0 : at < 25 ? 3 : gone(`10.0.0.${at + 1}`)]),
-  );
+  const outcomes = new Map<
+    string,
+    Parameters<typeof summariseOutcomes>[0] extends ReadonlyMap<string, infer O> ? O : never
+  >(Array.from({ length: 30 }, (_, at) => [`10.0.0.${at + 1}`, at < 20 ? 0 : at < 25 ? 3 : gone(`10.0.0.${at + 1}`)]));
   outcomes.set('10.0.0.20', null);
-  expect(summary(outcomes)).toBe(
+  expect(summariseOutcomes(outcomes)).toBe(
     [
       'The command failed on 11 of 30 machines:',
       '10.0.0.20: a signal ended it',

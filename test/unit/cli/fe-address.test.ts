@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { feAddress } from '#deploy/cli/fe-address.ts';
+import { parseFeAddress } from '#deploy/cli/fe-address.ts';
 import { DeployError } from '#deploy/error.ts';
 
 test.each([
@@ -9,12 +9,12 @@ test.each([
   ['fd00::11:9031', 'fd00::11:9031', 9030],
   ['[fd00::11]:9031', 'fd00::11', 9031],
 ])('%s', (given, host, query_port) => {
-  expect(feAddress(given)).toEqual({ host, query_port });
+  expect(parseFeAddress(given)).toEqual({ host, query_port });
 });
 
 test.each(['', 'mysql://10.0.0.11', '10.0.0.11:99999', '10.0.0.11:0', 'root@10.0.0.11', '-h', '[db-1]:9030'])(
   '%j is refused',
   given => {
-    expect(() => feAddress(given)).toThrow(DeployError);
+    expect(() => parseFeAddress(given)).toThrow(DeployError);
   },
 );

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { freePorts } from '#deploy/cli/free-ports.ts';
+import { chooseFreePorts } from '#deploy/cli/free-ports.ts';
 import { cluster } from '../plan/worlds.ts';
 
 const desired = cluster([{}, { be: 2 }, { fe: null }]);
@@ -23,11 +23,11 @@ const problem = (work: () => unknown) => {
 
 describe('ports that are free', () => {
   it('are left as they are', () => {
-    expect(freePorts(desired, machines(desired, { 0: [22], 1: [22], 2: [] }))).toEqual({ fe: {}, be: [] });
+    expect(chooseFreePorts(desired, machines(desired, { 0: [22], 1: [22], 2: [] }))).toEqual({ fe: {}, be: [] });
   });
 
   it('of a BE are the next ones that nobody on that machine holds or shall hold', () => {
-    expect(freePorts(desired, machines(desired, { 0: [], 1: [8040, 8042], 2: [9060] }))).toEqual({
+    expect(chooseFreePorts(desired, machines(desired, { 0: [], 1: [8040, 8042], 2: [9060] }))).toEqual({
       fe: {},
       be: [
         { address: '10.0.0.2', index: 0, ports: { be_http_port: 8043 } },
@@ -37,14 +37,14 @@ describe('ports that are free', () => {
   });
 
   it('of FEs are free on every machine that carries one, because they share them', () => {
-    expect(freePorts(desired, machines(desired, { 0: [9010], 1: [9011, 9012], 2: [9013] }))).toEqual({
+    expect(chooseFreePorts(desired, machines(desired, { 0: [9010], 1: [9011, 9012], 2: [9013] }))).toEqual({
       fe: { edit_log_port: 9013 },
       be: [],
     });
   });
 
   it('of FEs cannot move once one of them is deployed', () => {
-    expect(problem(() => freePorts(desired, machines(desired, { 1: [9010] })))).toMatchObject({
+    expect(problem(() => chooseFreePorts(desired, machines(desired, { 1: [9010] })))).toMatchObject({
       problem: {
         code: 'E_FE_PORT_TAKEN',
         message: expect.stringContaining('edit_log_port 9010 is in use on 10.0.0.2'),
@@ -54,7 +54,7 @@ describe('ports that are free', () => {
 
   it('may be none at all', () => {
     const all = Array.from({ length: 65_536 - 9060 }, (_, at) => 9060 + at);
-    expect(problem(() => freePorts(desired, machines(desired, { 2: all })))).toMatchObject({
+    expect(problem(() => chooseFreePorts(desired, machines(desired, { 2: all })))).toMatchObject({
       problem: { code: 'E_NO_FREE_PORT' },
     });
   });

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { Lines } from '#deploy/cli/named-lines.ts';
+import { LineSplitter } from '#deploy/cli/named-lines.ts';
 
 async function linesOf(...chunks: (string | Buffer)[]): Promise<string[]> {
   const lines: string[] = [];
-  const stream = new Lines(line => void lines.push(line));
+  const stream = new LineSplitter(line => void lines.push(line));
   for (const chunk of chunks) stream.write(chunk);
   await new Promise<void>(done => stream.end(done));
   return lines;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { bestFolder, commonDisks, newCluster } from '#deploy/cli/new-cluster.ts';
-import { otherUser, parseNewMachine } from '#deploy/machine/new-machine.ts';
+import { askForNewCluster, commonDisks, suggestDataFolder } from '#deploy/cli/new-cluster.ts';
+import { parseNewMachine, suggestedLoginUser } from '#deploy/machine/new-machine.ts';
 
 const GB = 1e6;
 const answer = (disks: Readonly<Record<string, number>>, more = 'uid 0') =>
@@ -10,7 +10,7 @@ const answer = (disks: Readonly<Record<string, number>>, more = 'uid 0') =>
       .join('')}`,
   );
 const folderFor = (...all: readonly Readonly<Record<string, number>>[]): string =>
-  bestFolder(commonDisks(all.flatMap(disks => answer(disks) ?? [])));
+  suggestDataFolder(commonDisks(all.flatMap(disks => answer(disks) ?? [])));
 
 it.each([
   [
@@ -38,16 +38,16 @@ it('reads the rights of the user, and who may log in instead', () => {
   expect(answer({}, 'uid 1000\nsudo')).toMatchObject({ isRoot: false, sudo: true });
   expect(answer({}, 'uid 1000')).toMatchObject({ isRoot: false, sudo: false });
   const refusal = 'Please login as the user "ubuntu" rather than the user "root".';
-  expect([parseNewMachine(refusal), otherUser(refusal)]).toEqual([null, 'ubuntu']);
+  expect([parseNewMachine(refusal), suggestedLoginUser(refusal)]).toEqual([null, 'ubuntu']);
 });
 
 it('takes every answer from options where nobody can be asked, and the name from the folder', async () => {
   const options = { hosts: '10.0.0.1,10.0.0.2', version: '4.1.8' };
   const common = { name: 'my-cluster-2', hosts: ['10.0.0.1', '10.0.0.2'], version: '4.1.8' };
-  expect(await newCluster(options, '/srv/2. My Cluster_2')).toEqual({ cluster: common, hostKeys: [] });
-  expect(await newCluster({ ...options, sshUser: 'ubuntu', data: '/data/sr' }, 'my-cluster-2')).toEqual({
+  expect(await askForNewCluster(options, '/srv/2. My Cluster_2')).toEqual({ cluster: common, hostKeys: [] });
+  expect(await askForNewCluster({ ...options, sshUser: 'ubuntu', data: '/data/sr' }, 'my-cluster-2')).toEqual({
     cluster: { ...common, ssh: { user: 'ubuntu', sudo: true }, deploy_dir: '/data/sr' },
     hostKeys: [],
   });
-  await expect(newCluster({}, 'analytics')).rejects.toMatchObject({ problem: { code: 'E_INPUT' } });
+  await expect(askForNewCluster({}, 'analytics')).rejects.toMatchObject({ problem: { code: 'E_INPUT' } });
 });

@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { occupied } from '#deploy/cli/occupied.ts';
+import { readTakenPorts } from '#deploy/cli/occupied.ts';
 import { cluster, Machine, sha256 } from '../machine/machine.ts';
 
 let machine: Machine;
@@ -12,7 +12,7 @@ afterEach(() => {
   server?.close();
 });
 
-const look = () => occupied(machine.host, cluster, machine.connection());
+const look = () => readTakenPorts(machine.host, cluster, machine.connection());
 
 /** What docker says of one container of that name. */
 function container(name: string, labels: Readonly<Record<string, string>>): void {

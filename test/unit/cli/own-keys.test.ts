@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { ownKeys } from '#deploy/cli/own-keys.ts';
+import { loadUserKeys } from '#deploy/cli/own-keys.ts';
 import type { Keyring } from '#deploy/ssh/keyring.ts';
 import { lockedKey } from '../../e2e/locked-key.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
@@ -34,28 +34,28 @@ describe('with --identity', () => {
   it('asks for the passphrase of the key once a run, and again after a slip, and shows nothing of it', async () => {
     const file = keyFile('locked', lockedKey(keyPair().private, 'a secret'));
     terminal.answers = ['a slip', 'a secret'];
-    for (const { keys } of [await ownKeys(file), await ownKeys(file)])
+    for (const { keys } of [await loadUserKeys(file), await loadUserKeys(file)])
       expect(keys).toMatchObject([{ file, state: 'open', secrets: [expect.any(String), 'a secret'] }]);
     expect(terminal.said).toBe(`Passphrase of ${file}: \n`.repeat(2));
   });
 
   it('asks nothing of a key that needs no passphrase', async () => {
     terminal.answers = [];
-    expect((await ownKeys(keyFile('open', keyPair().private))).keys).toMatchObject([{ state: 'open' }]);
+    expect((await loadUserKeys(keyFile('open', keyPair().private))).keys).toMatchObject([{ state: 'open' }]);
     expect(terminal.said).toBe('');
   });
 
   it('refuses a key that nobody opens', async () => {
     terminal.answers = ['wrong', 'wrong', 'wrong'];
     const file = keyFile('locked', lockedKey(keyPair().private, 'a secret'));
-    await expect(ownKeys(file)).rejects.toMatchObject({ problem: { code: 'E_KEY_FORMAT' } });
+    await expect(loadUserKeys(file)).rejects.toMatchObject({ problem: { code: 'E_KEY_FORMAT' } });
   });
 });
 
 /** As a command finds them that was just started. */
 async function foundKeys(identity?: string): Promise<Keyring> {
   vi.resetModules();
-  const { ownKeys: fresh } = await import('#deploy/cli/own-keys.ts');
+  const { loadUserKeys: fresh } = await import('#deploy/cli/own-keys.ts');
   return fresh(identity);
 }
 

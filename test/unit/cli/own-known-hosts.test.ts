@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { ownKnownHosts } from '#deploy/cli/own-known-hosts.ts';
-import { keysOf } from '#deploy/ssh/known-hosts.ts';
+import { readProjectAndUserKnownHosts } from '#deploy/cli/own-known-hosts.ts';
+import { knownKeysOf } from '#deploy/ssh/known-hosts.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
 
 let home: string;
@@ -27,9 +27,9 @@ it('takes from ~/.ssh/known_hosts the lines that ssh takes, and is strict with t
   ];
   writeFileSync(join(home, '.ssh', 'known_hosts'), lines.join('\r\n'));
   const file = join(home, 'known_hosts');
-  const known = await ownKnownHosts(file);
-  const counts = [1, 2, 3, 4].map(host => keysOf(known, `10.0.0.${host}`, 22).keys.length);
+  const known = await readProjectAndUserKnownHosts(file);
+  const counts = [1, 2, 3, 4].map(host => knownKeysOf(known, `10.0.0.${host}`, 22).keys.length);
   expect(counts).toEqual([1, 0, 0, 1]);
   writeFileSync(file, lines.join('\n'));
-  await expect(ownKnownHosts(file)).rejects.toThrow('Line 2');
+  await expect(readProjectAndUserKnownHosts(file)).rejects.toThrow('Line 2');
 });

@@ -1,25 +1,25 @@
 import { beforeEach, expect, it, vi } from 'vitest';
 import { prepareMachines } from '#deploy/cli/prepare-machines.ts';
-import type { Change } from '#deploy/conditions/fix.ts';
-import { judged } from '#deploy/diagnose/checks.ts';
+import type { MachineChange } from '#deploy/conditions/fix.ts';
+import { evaluateAllConditions } from '#deploy/diagnose/checks.ts';
 import type { Examination, ExaminedMachine } from '#deploy/run/examine.ts';
-import type { HostWorld } from '#deploy/world/world.ts';
+import type { ObservedMachine } from '#deploy/world/world.ts';
 import { examined, wellMachine } from '../conditions/examined.ts';
 import { atTerminal } from './terminal.ts';
 
 const RUN = { run: 'run 7', actor: 'you', commit: '', since: '' };
 
 /** One machine with these facts. */
-function machine(facts: Readonly<Record<string, string>>, more: Partial<HostWorld> = {}): Examination {
+function machine(facts: Readonly<Record<string, string>>, more: Partial<ObservedMachine> = {}): Examination {
   const one = examined(facts, { ...wellMachine(), ...more });
-  return { machines: [{ ...one, found: judged(one) }], unreached: new Map() };
+  return { machines: [{ ...one, found: evaluateAllConditions(one) }], unreached: new Map() };
 }
 
 const lacking = machine({ swappiness: '60', docker_restarts_at_boot: 'disabled' });
-const made: Change[] = [];
+const made: MachineChange[] = [];
 const preparer = (fails = '') => ({
   look: async () => machine({}),
-  make: async (_machine: Omit<ExaminedMachine, 'found'>, changes: readonly Change[]) => {
+  make: async (_machine: Omit<ExaminedMachine, 'found'>, changes: readonly MachineChange[]) => {
     if (fails !== '' && JSON.stringify(changes).includes(fails)) return 'no space left';
     made.push(...changes);
     return null;

@@ -1,6 +1,6 @@
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
-import { checkout } from '#deploy/cli/checkout.ts';
-import { withPassword } from '#deploy/cli/starrocks-login.ts';
+import { checkCheckout } from '#deploy/cli/checkout.ts';
+import { withPasswordPrompt } from '#deploy/cli/starrocks-login.ts';
 import { Project } from '../../e2e/project.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
 
@@ -21,13 +21,15 @@ afterAll(() => project.remove());
 
 it('a person logs in without the line break at the end of the password, as a deploy does', async () => {
   vi.stubEnv('STARROCKS_PASSWORD', 'a secret\r\n');
-  expect(await withPassword({ user: 'root', host: 'analytics' }, async ({ password }) => password)).toBe('a secret');
+  expect(await withPasswordPrompt({ user: 'root', host: 'analytics' }, async ({ password }) => password)).toBe(
+    'a secret',
+  );
 });
 
 it('doctor takes a line break for no password, as a deploy does', async () => {
   vi.stubEnv('STARROCKS_PASSWORD', '\n');
   const files = { cluster: `${project.folder}/cluster.yaml`, knownHosts: `${project.folder}/known_hosts` };
-  const found = await checkout({ ...files, generated, identity: project.keepKey() });
+  const found = await checkCheckout({ ...files, generated, identity: project.keepKey() });
   expect(found).toContainEqual(expect.objectContaining({ level: 'fail', seen: 'STARROCKS_PASSWORD is not set' }));
 });
 

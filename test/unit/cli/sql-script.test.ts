@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { statementsOfScript } from '#deploy/cli/sql-script.ts';
+import { parseSqlScript } from '#deploy/cli/sql-script.ts';
 
-const sent = (script: Uint8Array | string): string[] => statementsOfScript(script).map(({ sql }) => sql);
+const sent = (script: Uint8Array | string): string[] => parseSqlScript(script).map(({ sql }) => sql);
 
 describe('a script is sent as it is written', () => {
   const insert = "INSERT INTO cities VALUES ('北京\r\ufffd')";

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { newCluster } from '#deploy/cli/new-cluster.ts';
+import { askForNewCluster } from '#deploy/cli/new-cluster.ts';
 import { atTerminal } from './terminal.ts';
 
 const terminal = atTerminal({ question: /: $/ });
@@ -27,12 +27,12 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 it('`init` takes the address, the user and the port of an alias from ~/.ssh/config', async () => {
   terminal.answers.push('db-1, db-2', '', '');
-  const { cluster } = await newCluster({ data: '/data/sr' }, 'analytics');
+  const { cluster } = await askForNewCluster({ data: '/data/sr' }, 'analytics');
   expect(cluster).toMatchObject({ hosts: ['127.0.94.1', '127.0.94.2'], ssh: { user: 'deploy', port: 2222 } });
 });
 
 it('`init` proposes root, and not the own user of a person whose file says nothing of the machine', async () => {
   terminal.answers.push('127.0.94.3', '');
-  const { cluster } = await newCluster({ data: '/data/sr' }, 'analytics');
+  const { cluster } = await askForNewCluster({ data: '/data/sr' }, 'analytics');
   expect([cluster.hosts, cluster.ssh]).toEqual([['127.0.94.3'], undefined]);
 });

@@ -1,15 +1,15 @@
 import { expect, it } from 'vitest';
-import { frame, type ProgressEvent } from '#deploy/report/progress.ts';
-import { telling } from '#deploy/run/telling.ts';
+import { type ProgressEvent, progressFrame } from '#deploy/report/progress.ts';
+import { trackProgress } from '#deploy/run/telling.ts';
 
 /** What stands on the screen after each event. */
 function screen() {
   const events = new Map<string, ProgressEvent>();
   const nothing = () => undefined;
   const show = (event: ProgressEvent) => events.set(event.host, event);
-  const doing = telling({ show, tick: nothing, print: nothing, hide: () => nothing, done: nothing });
+  const doing = trackProgress({ show, tick: nothing, print: nothing, hide: () => nothing, done: nothing });
   const lines = () =>
-    frame([...events.values()], {
+    progressFrame([...events.values()], {
       size: () => ({ columns: 80, rows: 24 }),
       now: () => performance.now(),
       colour: 'never',

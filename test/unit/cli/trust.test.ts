@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { trust } from '#deploy/cli/commands/trust.ts';
+import { trustHostKeys } from '#deploy/cli/commands/trust.ts';
 import { Project } from '../../e2e/project.ts';
 import { describeWithSshd, Sshds } from '../ssh/sshd.ts';
 
@@ -16,7 +16,12 @@ describeWithSshd('trust, where a machine stands behind a bastion', () => {
   const terminal = Object.assign(new PassThrough(), { isTTY: true }) as unknown as typeof process.stdin & PassThrough;
   const knownHosts = () => join(project.folder, 'known_hosts');
   const run = (yes: boolean) =>
-    trust({ generated: project.generated, knownHosts: knownHosts(), identity: join(sshds.folder, 'client'), yes });
+    trustHostKeys({
+      generated: project.generated,
+      knownHosts: knownHosts(),
+      identity: join(sshds.folder, 'client'),
+      yes,
+    });
   const line = (at: { port: number; hostKey: string }) => `[127.0.0.1]:${at.port} ${at.hostKey.trim()}`;
 
   beforeAll(async () => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
-import { withPorts } from '#deploy/cli/write-ports.ts';
+import { withChangedPorts } from '#deploy/cli/write-ports.ts';
 
 const cluster = (hosts: string, more = ''): string =>
   `cluster: analytics\nstarrocks: { version: 3.3.18 }\nmaster_host: 192.168.1.10\n${more}hosts:\n${hosts}`;
@@ -13,7 +13,7 @@ const compiled = (text: string) => {
   if (clusterJson === null) throw new Error(`does not compile:\n${text}`);
   return clusterJson;
 };
-const written = (text: string) => withPorts(text, wanted, compiled(text));
+const written = (text: string) => withChangedPorts(text, wanted, compiled(text));
 
 it.each([
   ['as most people save it', PLAIN],

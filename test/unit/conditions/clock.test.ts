@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
-import { wrongClock } from '#deploy/conditions/clock.ts';
-import { machinesOf } from '#deploy/world/world.ts';
+import { clockOffsetFromFrontends } from '#deploy/conditions/clock.ts';
+import { reachedMachines } from '#deploy/world/world.ts';
 import { cluster, deployed } from '../plan/worlds.ts';
 
 it('the clocks of thousands of machines are compared without a search for the FEs at each of them', () => {
   const desired = cluster([{}, { fe: null }, { fe: null }]);
-  const machines = machinesOf(deployed(desired).hosts);
+  const machines = reachedMachines(deployed(desired).hosts);
   let reads = 0;
   const hosts = desired.hosts.map(({ fe, ...host }) => ({
     ...host,
@@ -15,6 +15,6 @@ it('the clocks of thousands of machines are compared without a search for the FE
     },
   }));
   const fleet = { desired: { ...desired, hosts }, machines };
-  expect(hosts.map(({ address }) => wrongClock(address, fleet))).toEqual([null, null, null]);
+  expect(hosts.map(({ address }) => clockOffsetFromFrontends(address, fleet))).toEqual([null, null, null]);
   expect(reads).toBe(2);
 });

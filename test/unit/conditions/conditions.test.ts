@@ -2,13 +2,13 @@ import { spawnSync } from 'node:child_process';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { CONDITIONS } from '#deploy/conditions/conditions.ts';
-import { commandOf } from '#deploy/conditions/fix.ts';
-import { type Checked, examine, judged } from '#deploy/diagnose/checks.ts';
-import { dangers } from '#deploy/diagnose/gate.ts';
+import { MACHINE_CONDITIONS } from '#deploy/conditions/conditions.ts';
+import { shellCommandOfChanges } from '#deploy/conditions/fix.ts';
+import { evaluateAllConditions, type MachineCheck, runMachineChecks } from '#deploy/diagnose/checks.ts';
+import { evaluatePreflight } from '#deploy/diagnose/gate.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { containersOf } from '#deploy/world/place.ts';
-import { type HostWorld, known, machinesOf, unknown, type World } from '#deploy/world/world.ts';
+import { allServicesOf } from '#deploy/world/place.ts';
+import { known, type ObservedMachine, reachedMachines, unknown, type World } from '#deploy/world/world.ts';
 import { cluster, emptyWorld, everything } from '../plan/worlds.ts';
 import {
   boundToNode,
@@ -28,8 +28,8 @@ const two = boundToNode(cluster([{ tools: '' }, { tools: '' }]));
 
 /** Two new machines: on the first one, all these things are wrong. */
 function machineWith(lacks: readonly Lack[]) {
-  const images = Object.fromEntries(two.hosts.flatMap(containersOf).map(({ image }) => [image, 'sha256:a']));
-  const machine: HostWorld = Object.assign({}, wellMachine(), { images }, ...lacks.map(one => one.machine));
+  const images = Object.fromEntries(two.hosts.flatMap(allServicesOf).map(({ image }) => [image, 'sha256:a']));
+  const machine: ObservedMachine = Object.assign({}, wellMachine(), { images }, ...lacks.map(one => one.machine));
   const answer = {
     ...{ containers: {}, logs: [] },
     machine: Object.assign({}, good, ...lacks.map(one => one.facts)),
@@ -43,14 +43,14 @@ function machineWith(lacks: readonly Lack[]) {
 }
 
 /** What `doctor` finds on both machines. */
-function foundOnBoth(lacks: readonly Lack[]): Checked[] {
+function foundOnBoth(lacks: readonly Lack[]): MachineCheck[] {
   const { answer, world } = machineWith(lacks);
-  const fleet = { desired: two, machines: machinesOf(world.hosts) };
+  const fleet = { desired: two, machines: reachedMachines(world.hosts) };
   const answers = [answer, { machine: good, reach: {} }];
   return two.hosts
     .flatMap((host, at) => {
       const machine = fleet.machines.get(host.address) ?? wellMachine();
-      return examine({ host, machine, fleet, answer: answers[at] ?? answer });
+      return runMachineChecks({ host, machine, fleet, answer: answers[at] ?? answer });
     })
     .filter(({ level }) => level === 'fail' || level === 'warn');
 }
@@ -61,7 +61,7 @@ const found = (lacks: readonly Lack[]) => foundOnBoth(lacks).filter(({ host }) =
 function told(lacks: readonly Lack[]): string[] {
   const { answer, world } = machineWith(lacks);
   const { problems } = makePlan(two, world, everything);
-  const asked = dangers({ cluster: two, files: new Map() }, world, new Map([['10.0.0.1', answer]]));
+  const asked = evaluatePreflight({ cluster: two, files: new Map() }, world, new Map([['10.0.0.1', answer]]));
   const { warnings } = problems.length > 0 ? { warnings: [] } : asked;
   return [
     ...(problems.length > 0 ? problems : asked.problems).map(({ message, hint }) => `${message} ${hint}`),
@@ -80,7 +80,7 @@ describe('doctor and a deploy', () => {
     // A machine with too little for its nodes is a small one, too.
     expect(more.map(({ check }) => check).filter(name => name !== 'memory')).toEqual([]);
     const deploy = told([lack]);
-    if (CONDITIONS.find(({ name }) => name === check)?.before === null) expect(deploy).toEqual([]);
+    if (MACHINE_CONDITIONS.find(({ name }) => name === check)?.before === null) expect(deploy).toEqual([]);
     else if (check !== 'SSH server forwards ports') {
       expect(deploy).toEqual([expect.stringContaining(one?.seen ?? '')]);
       const [, todo = ''] = /# (.*)$/.exec(one?.mend ?? '') ?? [];
@@ -91,7 +91,7 @@ describe('doctor and a deploy', () => {
   it('have a test for every condition', () => {
     // names.test.ts has machines with names, and gate.test.ts has machines that only send clients to others.
     const ofProxies = ['HAProxy reaches the FEs', 'address of clients is free'];
-    const others = CONDITIONS.filter(({ on, name }) => on !== 'named' && !ofProxies.includes(name));
+    const others = MACHINE_CONDITIONS.filter(({ on, name }) => on !== 'named' && !ofProxies.includes(name));
     expect(others.map(({ name }) => name).toSorted()).toEqual(lacking.map(([check]) => check).toSorted());
   });
 
@@ -137,7 +137,7 @@ describe('a machine', () => {
 
   it('of which nothing is known is not taken for a good one, nor for a bad one', () => {
     const { answer: _, ...silent } = examined({}, { ...wellMachine(), disks: [] });
-    const levels = new Map(examine(silent).map(one => [one.check, one.level]));
+    const levels = new Map(runMachineChecks(silent).map(one => [one.check, one.level]));
     const unasked = lacking.flatMap(([check, { facts }]) => (facts === undefined ? [] : [check]));
     const asRoot = unasked.filter(check => check !== 'root, or sudo without a password');
     for (const check of [...asRoot, 'deploy_dir can be written', 'reaches the other machines'])
@@ -177,7 +177,7 @@ describe('limits that cluster.yaml lowers', () => {
 describe('a storage disk with little space', () => {
   const used = (version: string, free: number) => {
     const disk = { path: '/opt/starrocks-ha/data/be-0/storage', free, total: 100 * 1e9, access: 'writable' as const };
-    const machine: HostWorld = {
+    const machine: ObservedMachine = {
       ...wellMachine(),
       disks: [...wellMachine().disks.filter(one => one.path !== disk.path), disk],
       be: { 'starrocks-be': { storage: 'whole', cluster_id: '7', member: '7' } },
@@ -194,7 +194,7 @@ describe('a storage disk with little space', () => {
 describe('packages are named as the distribution of the machine names them', () => {
   const bare = { ...wellMachine(), docker: unknown('docker is not installed') };
   const old = { ...wellMachine(), docker: unknown('the Compose plugin (docker compose, v2) is missing') };
-  const mend = (system: string, machine: HostWorld, check: string, facts = {}) =>
+  const mend = (system: string, machine: ObservedMachine, check: string, facts = {}) =>
     checksOf({ system, ...facts }, machine)
       .find(one => one.check === check)
       ?.mend.replace(/ *# .*/, '');
@@ -286,7 +286,7 @@ describe('the command that mends', () => {
     const disks = [{ path: hostile.deploy_dir, free: 1, total: 1, access: 'forbidden' as const }];
     const from: ClusterJson = { ...desired, hosts: [hostile] };
     const facts = { inodes_free: '1', mount_options: 'noexec', selinux: 'Enforcing', sudo: 'no' };
-    const mendOf = (name: string, machine: HostWorld) =>
+    const mendOf = (name: string, machine: ObservedMachine) =>
       checksOf(facts, machine, from).find(({ check }) => check === name)?.mend;
     for (const check of ['deploy_dir can be written', 'inodes', 'SELinux', 'deploy_dir allows programs'])
       expect(mendOf(check, { ...wellMachine(), disks })).toContain("'/srv/$(reboot)'\\''; x'");
@@ -297,7 +297,7 @@ describe('the command that mends', () => {
 
 describe('what `doctor --fix` may do', () => {
   const changesOf = (facts: Readonly<Record<string, string>>, machine = wellMachine()) =>
-    judged(examined(facts, machine)).flatMap(({ changes = [] }) => changes);
+    evaluateAllConditions(examined(facts, machine)).flatMap(({ changes = [] }) => changes);
 
   it('holds no change that could hurt what else runs there', () => {
     const hurts = /\b(reboot|restart|kill|rm|remount|makestep|sshd|prune|purge|remove)\b/;
@@ -323,7 +323,7 @@ describe('what `doctor --fix` may do', () => {
     expect([level('yes'), level('no')]).toEqual(['warn', 'ok']);
     const three = cluster([{}, {}, {}]);
     const changes = (facts: Readonly<Record<string, string>>) =>
-      judged(examined(facts, wellMachine(), three)).flatMap(one => one.changes ?? []);
+      evaluateAllConditions(examined(facts, wellMachine(), three)).flatMap(one => one.changes ?? []);
     expect(changes({ firewall, shut_out: 'yes' })).toHaveLength(2);
     expect(changes({ firewall })).toEqual([]);
   });
@@ -334,7 +334,7 @@ describe('what `doctor --fix` may do', () => {
       { kind: 'setting', name: 'vm.swappiness', value: '0' },
       { kind: 'setting', name: 'vm.overcommit_memory', value: '1' },
     ]);
-    expect(commandOf(settings)).toBe(
+    expect(shellCommandOfChanges(settings)).toBe(
       "printf '%s\\n' '' 'vm.swappiness = 0\nvm.overcommit_memory = 1' | sudo tee -a /etc/sysctl.d/90-starrocks.conf && sudo sysctl -p /etc/sysctl.d/90-starrocks.conf",
     );
   });

@@ -2,13 +2,13 @@ import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { type Found, judge } from '#deploy/conditions/condition.ts';
-import { COPIED_NAMES } from '#deploy/conditions/copied-names.ts';
-import { gateQuestions } from '#deploy/diagnose/gate.ts';
+import { type ConditionResult, evaluateCondition } from '#deploy/conditions/condition.ts';
+import { CONTAINER_HOSTS_CURRENT } from '#deploy/conditions/copied-names.ts';
+import { preflightQuestions } from '#deploy/diagnose/gate.ts';
 import { makeChangeCommand } from '#deploy/machine/make-change.ts';
-import { parseProbe, probeCommand, type Question } from '#deploy/machine/probe.ts';
-import type { Action } from '#deploy/world/step.ts';
-import { known, machinesOf, type World } from '#deploy/world/world.ts';
+import { type ProbeQuestion, parseProbe, probeCommand } from '#deploy/machine/probe.ts';
+import type { StepAction } from '#deploy/world/step.ts';
+import { known, reachedMachines, type World } from '#deploy/world/world.ts';
 import { Machine } from '../machine/machine.ts';
 import { cluster, deployed, emptyMachine } from '../plan/worlds.ts';
 
@@ -39,16 +39,22 @@ describe('the copy of /etc/hosts in a running container', () => {
   afterEach(() => machine.remove());
 
   /** Judges the first machine. */
-  async function found(world = running, compose = ''): Promise<Found | null> {
+  async function found(world = running, compose = ''): Promise<ConditionResult | null> {
     const [host] = named.hosts;
-    const machines = machinesOf(world.hosts);
+    const machines = reachedMachines(world.hosts);
     const there = machines.get('db-1');
     if (host === undefined || there === undefined) throw new Error('there is a machine');
     const names = named.hosts.map(({ address }) => address);
-    const asked: Question[] = [{ kind: 'machine', address: 'db-1', folder: '/', before: 'change', names }];
+    const asked: ProbeQuestion[] = [{ kind: 'machine', address: 'db-1', folder: '/', before: 'change', names }];
     const answer = parseProbe(asked, (await machine.exec(probeCommand(asked))).stdout);
     const files = new Map([['docker-compose.yml', Buffer.from(compose)]]);
-    return judge(COPIED_NAMES, { host, machine: there, fleet: { desired: named, machines }, answer, files });
+    return evaluateCondition(CONTAINER_HOSTS_CURRENT, {
+      host,
+      machine: there,
+      fleet: { desired: named, machines },
+      answer,
+      files,
+    });
   }
 
   it('is told where it lacks a name or has an old address, and is corrected in place', async () => {
@@ -88,7 +94,7 @@ describe('the copy of /etc/hosts in a running container', () => {
 
 describe('before a deploy', () => {
   /** Returns the task for which each machine is asked. */
-  function asked(desired: ClusterJson, world: World, action: Action, host: string): string[] {
+  function asked(desired: ClusterJson, world: World, action: StepAction, host: string): string[] {
     const step = {
       action,
       host,
@@ -98,7 +104,7 @@ describe('before a deploy', () => {
       gates: [],
       outage: null,
     };
-    return [...gateQuestions(desired, world, [{ steps: [step] }])].flatMap(([address, all]) =>
+    return [...preflightQuestions(desired, world, [{ steps: [step] }])].flatMap(([address, all]) =>
       all.flatMap(one => (one.kind === 'machine' ? [`${address} ${one.before}`] : [])),
     );
   }
@@ -113,6 +119,6 @@ describe('before a deploy', () => {
 
   it('no other machine is asked in a cluster with addresses, and none if there is nothing to do', () => {
     expect(asked(addressed, withNew(deployed(addressed), '10.0.0.3'), 'add', '10.0.0.3')).toEqual(['10.0.0.3 add']);
-    expect(gateQuestions(named, running, []).size).toBe(0);
+    expect(preflightQuestions(named, running, []).size).toBe(0);
   });
 });

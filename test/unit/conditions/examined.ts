@@ -1,7 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import type { Examined, Reach } from '#deploy/conditions/condition.ts';
-import { type Checked, examine } from '#deploy/diagnose/checks.ts';
-import { type HostWorld, unknown } from '#deploy/world/world.ts';
+import type { ConnectResult, MachineEvidence } from '#deploy/conditions/condition.ts';
+import { type MachineCheck, runMachineChecks } from '#deploy/diagnose/checks.ts';
+import { type ObservedMachine, unknown } from '#deploy/world/world.ts';
 import { cluster, emptyMachine } from '../plan/worlds.ts';
 
 /** The same cluster, whose BEs use the memory of one NUMA node. */
@@ -61,7 +61,7 @@ const GB = 1e9;
 const disk = (path: string) => ({ path, free: 500 * GB, total: 1000 * GB, access: 'writable' as const });
 
 /** A machine with all that it needs. */
-export const wellMachine = (): HostWorld => ({
+export const wellMachine = (): ObservedMachine => ({
   ...emptyMachine(),
   disks: ['/opt/starrocks-ha', '/opt/starrocks-ha/data/fe/meta', '/opt/starrocks-ha/data/be-0/storage'].map(disk),
   images: { 'starrocks/fe-ubuntu:3.3.18': 'sha256:a', 'starrocks/be-ubuntu:3.3.18': 'sha256:b' },
@@ -70,17 +70,17 @@ export const wellMachine = (): HostWorld => ({
 /** What one machine lacks. */
 export interface Lack {
   readonly facts?: Readonly<Record<string, string>>;
-  readonly machine?: Partial<HostWorld>;
-  readonly reach?: Readonly<Record<string, Reach>>;
+  readonly machine?: Partial<ObservedMachine>;
+  readonly reach?: Readonly<Record<string, ConnectResult>>;
 }
 
-const withDisk = (path: string, change: Partial<HostWorld['disks'][number]>): Lack => ({
+const withDisk = (path: string, change: Partial<ObservedMachine['disks'][number]>): Lack => ({
   machine: { disks: wellMachine().disks.map(one => (one.path === path ? { ...one, ...change } : one)) },
 });
 export const other = { cluster: 'billing', repository: 'a/b', commit: '', run: '', time: '' };
 
 /** Of an SSH user who does not see whose ports are open. */
-export const withoutRights: Partial<HostWorld> = {
+export const withoutRights: Partial<ObservedMachine> = {
   visitor: true,
   listeners: [{ port: 22, owner: '?', service: null }],
 };
@@ -245,14 +245,14 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
 /** The first machine of this cluster, where no other has answered. */
 export function examined(
   facts: Readonly<Record<string, string>> = {},
-  machine: HostWorld = wellMachine(),
+  machine: ObservedMachine = wellMachine(),
   from: ClusterJson = desired,
   files: ReadonlyMap<string, Buffer> = new Map(),
-): Examined {
+): MachineEvidence {
   const [host] = from.hosts;
   if (host === undefined) throw new Error('there is a host');
   const fleet = { desired: from, machines: new Map([[host.address, machine]]) };
   return { host, machine, fleet, answer: { machine: { ...good, ...facts }, reach: {} }, files };
 }
 
-export const checksOf = (...what: Parameters<typeof examined>): Checked[] => examine(examined(...what));
+export const checksOf = (...what: Parameters<typeof examined>): MachineCheck[] => runMachineChecks(examined(...what));

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { problemsOf } from '#deploy/conditions/condition.ts';
-import { NAMES, ownAddresses } from '#deploy/conditions/names.ts';
-import { judged } from '#deploy/diagnose/checks.ts';
+import { refusalsOfResults } from '#deploy/conditions/condition.ts';
+import { HOST_NAMES_RESOLVE, ownAddresses } from '#deploy/conditions/names.ts';
+import { evaluateAllConditions } from '#deploy/diagnose/checks.ts';
 import { cluster } from '../plan/worlds.ts';
 import { examined, good, wellMachine } from './examined.ts';
 
@@ -13,10 +13,15 @@ const named: ClusterJson = JSON.parse(
 
 /** What `doctor` says of the first machine, which knows these names. */
 function found(known_names: string, own_addresses = 'db-1=10.0.0.1 db-2=10.0.0.2 db-3=10.0.0.3') {
-  const all = judged(examined({ known_names, own_addresses }, wellMachine(), named));
-  const [one] = all.filter(({ name }) => name === NAMES.name);
+  const all = evaluateAllConditions(examined({ known_names, own_addresses }, wellMachine(), named));
+  const [one] = all.filter(({ name }) => name === HOST_NAMES_RESOLVE.name);
   if (one === undefined) throw new Error('nobody looked at the names');
-  return { level: one.level, says: one.says.split('. ')[0], command: one.command, refused: problemsOf('db-1', [one]) };
+  return {
+    level: one.level,
+    says: one.says.split('. ')[0],
+    command: one.command,
+    refused: refusalsOfResults('db-1', [one]),
+  };
 }
 
 it('a machine that knows all names in both directions is as it should be', () => {
@@ -41,7 +46,7 @@ it('another name of an address is only told', () => {
 });
 
 it('nobody looks up names in a cluster with addresses', () => {
-  expect(judged(examined()).some(({ name }) => name === NAMES.name)).toBe(false);
+  expect(evaluateAllConditions(examined()).some(({ name }) => name === HOST_NAMES_RESOLVE.name)).toBe(false);
 });
 
 it('each machine knows its own address best, unless it is the one that Debian writes', () => {

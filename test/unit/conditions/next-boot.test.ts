@@ -1,10 +1,10 @@
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { type Change, commandOf } from '#deploy/conditions/fix.ts';
-import { judged } from '#deploy/diagnose/checks.ts';
+import { type MachineChange, shellCommandOfChanges } from '#deploy/conditions/fix.ts';
+import { evaluateAllConditions } from '#deploy/diagnose/checks.ts';
 import { makeChangeCommand } from '#deploy/machine/make-change.ts';
-import { parseProbe, probeCommand, type Question } from '#deploy/machine/probe.ts';
+import { type ProbeQuestion, parseProbe, probeCommand } from '#deploy/machine/probe.ts';
 import { Machine } from '../machine/machine.ts';
 import { examined } from './examined.ts';
 
@@ -24,17 +24,17 @@ function write(path: string, text: string): string {
 
 /** What `doctor` finds on a machine that has these files, and lacks nothing else but what `facts` say. */
 async function found(facts: Readonly<Record<string, string>> = {}) {
-  const asked: Question[] = [{ kind: 'machine', address: '10.0.0.1', folder: '/', names: ['db-1', 'db-2'] }];
+  const asked: ProbeQuestion[] = [{ kind: 'machine', address: '10.0.0.1', folder: '/', names: ['db-1', 'db-2'] }];
   machine.fakeCommand('getent', 'exit 2');
   const told = parseProbe(asked, (await machine.exec(probeCommand(asked))).stdout).machine;
   const { late_settings = '?', hosts_template = '?', passing_lines = '?' } = told;
-  const all = judged(examined({ late_settings, hosts_template, passing_lines, ...facts }));
+  const all = evaluateAllConditions(examined({ late_settings, hosts_template, passing_lines, ...facts }));
   return all.filter(({ level }) => level !== 'ok');
 }
 
 describe.each([
   ['`doctor --fix`', makeChangeCommand],
-  ['the printed command', (change: Change) => commandOf([change]).replace('sudo ', '')],
+  ['the printed command', (change: MachineChange) => shellCommandOfChanges([change]).replace('sudo ', '')],
 ])('%s', (_, command) => {
   it.each(['10.0.0.1 db-1', '10.0.0.1 db-1\n'])('adds whole lines to a file with the text %j', async text => {
     const path = write('hosts', text);
@@ -107,6 +107,6 @@ describe('/etc/hosts', () => {
 });
 
 it('swap stays off also where systemd would find it without /etc/fstab', () => {
-  const [swap] = judged(examined({ swap_kib: '9' })).filter(({ level }) => level !== 'ok');
+  const [swap] = evaluateAllConditions(examined({ swap_kib: '9' })).filter(({ level }) => level !== 'ok');
   expect(swap?.command).toContain('sudo systemctl mask swap.target');
 });

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { causes } from '#deploy/diagnose/causes.ts';
-import { diagnose } from '#deploy/diagnose/diagnose.ts';
-import { slowAnswer } from '#deploy/world/slow-answer.ts';
-import type { FrontendRow, HostWorld } from '#deploy/world/world.ts';
+import { KNOWN_CAUSES } from '#deploy/diagnose/causes.ts';
+import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
+import { timedOutAnswer } from '#deploy/world/slow-answer.ts';
+import type { FrontendRow, ObservedMachine } from '#deploy/world/world.ts';
 import { known, unknown } from '#deploy/world/world.ts';
 import { cluster, deployed, emptyMachine, withMachine } from '../plan/worlds.ts';
 import { FEW_FILES, FULL_DISK, TAKEN_PORT, WRONG_VALUE } from './failed-starts.ts';
 import { answersWith, BE, desired, diagnosed, FE, first, healthy, type Sickness, worldWith } from './sick.ts';
 
 const GB = 1e9;
-const disk = (path: string, free: number) => (machine: HostWorld) => ({
+const disk = (path: string, free: number) => (machine: ObservedMachine) => ({
   ...machine,
   disks: [{ path, free, total: 100 * GB, access: 'writable' as const }],
 });
@@ -356,7 +356,13 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     'D_LOST_LEADERSHIP',
     /LEADER to UNKNOWN/,
   ],
-  ['no answer in time', FE, { row: { alive: true }, answer: slowAnswer(20_000) }, 'D_SLOW', /^no answer within 20 s$/],
+  [
+    'no answer in time',
+    FE,
+    { row: { alive: true }, answer: timedOutAnswer(20_000) },
+    'D_SLOW',
+    /^no answer within 20 s$/,
+  ],
   ['a name server that does not answer', FE, { facts: { reverse_lookup: 'hangs' } }, 'D_REVERSE_LOOKUP', /10\.0\.0\.2/],
   [
     'a port that a firewall drops',
@@ -570,7 +576,7 @@ describe('the most likely cause', () => {
   it('is known for every sign in the table of causes', () => {
     const tested = new Set(table.map(([, , , code]) => code));
     // Below: it needs more than one node that is ill.
-    expect(causes.map(cause => cause.code).filter(code => !tested.has(code))).toEqual(['D_QUORUM_LOST']);
+    expect(KNOWN_CAUSES.map(cause => cause.code).filter(code => !tested.has(code))).toEqual(['D_QUORUM_LOST']);
   });
 
   it('comes with one sentence of cause and one of what to do', () => {
@@ -581,17 +587,17 @@ describe('the most likely cause', () => {
   });
 
   it('is not looked for where all is well', () => {
-    expect(diagnose(desired, healthy, new Map())).toEqual([]);
+    expect(diagnoseCluster(desired, healthy, new Map())).toEqual([]);
   });
 
   it('is a way that is cut though every row is healthy, told once', () => {
     const reach = { '10.0.0.2>10.0.0.3:8060': 'timeout' } as const;
     const seen = '10.0.0.2 cannot reach 10.0.0.3:8060 (brpc_port)';
-    expect(diagnose(desired, healthy, answersWith(BE, { reach }))).toEqual([
+    expect(diagnoseCluster(desired, healthy, answersWith(BE, { reach }))).toEqual([
       expect.objectContaining({ node: '10.0.0.2', code: 'D_BLOCKED', seen }),
     ]);
     const toLeader = { '10.0.0.2>10.0.0.1:9030': 'timeout' } as const;
-    const found = diagnose(desired, worldWith(BE, {}), answersWith(BE, { reach: toLeader }));
+    const found = diagnoseCluster(desired, worldWith(BE, {}), answersWith(BE, { reach: toLeader }));
     expect(found.filter(one => one.code === 'D_BLOCKED').map(one => one.node)).toEqual([BE]);
   });
 
@@ -621,20 +627,20 @@ describe('signs that are no signs', () => {
     if (there === undefined) throw new Error('it was asked');
     const old = { name: 'starrocks-fe/fe.log', text: 'ERROR mkdir: Permission denied' };
     answers.set('10.0.0.2', { ...there, logs: [...there.logs, old] });
-    const found = diagnose(desired, worldWith(FE, {}), answers).map(one => one.code);
+    const found = diagnoseCluster(desired, worldWith(FE, {}), answers).map(one => one.code);
     expect(found).toEqual(['D_UNKNOWN']);
     answers.set('10.0.0.2', { ...there, logs: [old] });
-    expect(diagnose(desired, worldWith(FE, {}), answers).map(one => one.code)).toEqual(['D_PERMISSION']);
+    expect(diagnoseCluster(desired, worldWith(FE, {}), answers).map(one => one.code)).toEqual(['D_PERMISSION']);
   });
 
   it('are followers that a first deploy has not reached, beside a founding FE that fails', () => {
-    const bare = (one: HostWorld): HostWorld => ({ ...emptyMachine(), disks: one.disks });
+    const bare = (one: ObservedMachine): ObservedMachine => ({ ...emptyMachine(), disks: one.disks });
     const founding = ['10.0.0.1', '10.0.0.3'].reduce(
       (before, address) => withMachine(before, address, bare),
       worldWith(FE, { silence: 'no FE answers' }),
     );
     const reach = { '10.0.0.2>10.0.0.1:9010': 'refused' } as const;
-    const found = diagnose(desired, founding, answersWith(FE, { reach })).filter(one => one.node === FE);
+    const found = diagnoseCluster(desired, founding, answersWith(FE, { reach })).filter(one => one.node === FE);
     expect(found.map(one => one.code)).toEqual(['D_UNKNOWN']);
   });
 
@@ -652,7 +658,7 @@ describe('signs that are no signs', () => {
       ...world,
       hosts: { ...world.hosts, '10.0.0.3': known({ ...wrong.value, clock_skew_ms: 60_000 }) },
     };
-    const codes = diagnose(desired, skewed, answersWith(FE, {})).map(one => one.code);
+    const codes = diagnoseCluster(desired, skewed, answersWith(FE, {})).map(one => one.code);
     expect(codes).not.toContain('D_CLOCK');
   });
 
@@ -662,7 +668,7 @@ describe('signs that are no signs', () => {
       answer.known ? known({ ...answer.value, clock_skew_ms: 60_000 }) : answer,
     ]);
     const world = { ...worldWith(FE, {}), hosts: Object.fromEntries(hosts) };
-    expect(diagnose(desired, world, new Map()).map(one => one.code)).not.toContain('D_CLOCK');
+    expect(diagnoseCluster(desired, world, new Map()).map(one => one.code)).not.toContain('D_CLOCK');
   });
 
   it('are ports that are refused: the way is open', () => {
@@ -715,7 +721,7 @@ describe('a lost majority', () => {
   };
 
   it('is told with how many followers run', () => {
-    expect(diagnose(desired, silent('exited'), new Map())).toMatchObject([
+    expect(diagnoseCluster(desired, silent('exited'), new Map())).toMatchObject([
       { node: '10.0.0.1/starrocks-fe', code: 'D_QUORUM_LOST', seen: '1 of 3 followers run, and 2 are needed' },
       { node: FE, code: 'D_STOPPED' },
       { node: '10.0.0.3/starrocks-fe', code: 'D_STOPPED' },
@@ -724,7 +730,7 @@ describe('a lost majority', () => {
 
   it('is told by an FE that misses the others', () => {
     const log = 'com.sleepycat.je.rep.InsufficientReplicasException: Commit policy: SIMPLE_MAJORITY required 1 replica';
-    const found = diagnose(desired, silent('running'), answersWith(FE, { log })).find(one => one.node === FE);
+    const found = diagnoseCluster(desired, silent('running'), answersWith(FE, { log })).find(one => one.node === FE);
     expect(found).toMatchObject({ code: 'D_QUORUM_LOST', seen: log });
   });
 });
@@ -742,7 +748,7 @@ describe('rows of an FE that founded a cluster of its own, while the true leader
   });
 
   it('are not taken for the cluster’s: nobody is told that the data of all others is foreign', () => {
-    const found = diagnose(desired, world('10.0.0.3'), new Map());
+    const found = diagnoseCluster(desired, world('10.0.0.3'), new Map());
     expect(found.filter(one => one.code === 'D_CLUSTER_ID')).toEqual([]);
     const first = (node: string) => found.find(one => one.node === node);
     expect([FE, BE].map(node => [first(node)?.code, first(node)?.seen])).toEqual(
@@ -754,7 +760,7 @@ describe('rows of an FE that founded a cluster of its own, while the true leader
   });
 
   it('are the cluster’s where most FEs carry its id', () => {
-    const found = diagnose(desired, world('10.0.0.1', '10.0.0.3'), new Map());
+    const found = diagnoseCluster(desired, world('10.0.0.1', '10.0.0.3'), new Map());
     expect(found.find(one => one.node === FE)?.code).toBe('D_CLUSTER_ID');
   });
 });
@@ -778,7 +784,7 @@ describe('a machine', () => {
     ['10.0.0.2 cannot be reached over SSH: ECONNREFUSED', 'D_SSH_REFUSED'],
     ['Cannot reach 10.0.0.2 through the bastion gate: gate cannot be reached over SSH: ECONNREFUSED.', 'D_BASTION'],
   ])('that nobody could look at: %s', (reason, code) => {
-    expect(diagnose(desired, away(reason), new Map())).toEqual([
+    expect(diagnoseCluster(desired, away(reason), new Map())).toEqual([
       expect.objectContaining({ node: '10.0.0.2', code, seen: reason }),
     ]);
   });
@@ -787,7 +793,7 @@ describe('a machine', () => {
     const world = worldWith(FE, {
       machine: one => ({ ...one, containers: [], docker: unknown('its daemon does not run') }),
     });
-    expect(diagnose(desired, world, new Map())).toEqual([
+    expect(diagnoseCluster(desired, world, new Map())).toEqual([
       expect.objectContaining({
         node: '10.0.0.2',
         code: 'D_DOCKER',
@@ -799,7 +805,7 @@ describe('a machine', () => {
   it('of another cluster is told with its name, and not as one that was never deployed to', () => {
     const marker = { cluster: 'billing', repository: 'a/b', commit: '', run: '', time: '' };
     const world = worldWith(FE, { machine: one => ({ ...one, containers: [], marker }) });
-    expect(diagnose(desired, world, new Map())).toEqual([
+    expect(diagnoseCluster(desired, world, new Map())).toEqual([
       expect.objectContaining({
         ...{ node: '10.0.0.2', code: 'D_OTHER_CLUSTER' },
         seen: '10.0.0.2 belongs to the cluster billing (a/b), not to analytics.',
@@ -809,9 +815,9 @@ describe('a machine', () => {
 
   it('in maintenance is left alone', () => {
     const resting = cluster([{}, { maintenance: true }, {}]);
-    expect(diagnose(resting, { ...deployed(desired), hosts: away('it is in maintenance').hosts }, new Map())).toEqual(
-      [],
-    );
+    expect(
+      diagnoseCluster(resting, { ...deployed(desired), hosts: away('it is in maintenance').hosts }, new Map()),
+    ).toEqual([]);
   });
 });
 

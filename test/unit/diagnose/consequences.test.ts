@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { causeInLog, diagnose } from '#deploy/diagnose/diagnose.ts';
+import { causeInLog, diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import type { ProbeAnswer } from '#deploy/machine/probe.ts';
-import { lookAt } from '#deploy/world/situation.ts';
+import { readOnlyView } from '#deploy/world/situation.ts';
 import { unknown, type World } from '#deploy/world/world.ts';
 import { cluster, deployed, emptyWorld, silent, withContainer } from '../plan/worlds.ts';
 
@@ -37,7 +37,7 @@ describe('an FE that ends because of its conf', () => {
 
   it('is the only cause where it is the only FE, with what this run has changed', () => {
     const changes = new Map([['10.0.0.1/starrocks-fe', 'conf/fe/fe.conf differs']]);
-    const found = diagnose(desired, world, logs('10.0.0.1'), changes);
+    const found = diagnoseCluster(desired, world, logs('10.0.0.1'), changes);
     expect(found.map(({ node, code }) => [node, code])).toEqual([['10.0.0.1/starrocks-fe', 'D_CRASHES']]);
     expect(found[0]?.seen).toContain('Invalid edit log type: LOCALLY');
     expect(found[0]?.cause).toContain('conf/fe/fe.conf differs');
@@ -45,7 +45,7 @@ describe('an FE that ends because of its conf', () => {
   });
 
   it('is not called a lost majority by the run that waits for it', () => {
-    const v = lookAt(desired, world);
+    const v = readOnlyView(desired, world);
     const [fe] = v.frontends;
     if (fe === undefined) throw new Error('it has an FE');
     expect(causeInLog(v, fe, LOG)).toBeNull();
@@ -55,7 +55,7 @@ describe('an FE that ends because of its conf', () => {
     const three = cluster([{}, {}, {}]);
     const two = crashing(deployed(three), ['10.0.0.1', '10.0.0.2']);
     const alone = { ...two, answers: { ...two.answers, '10.0.0.3/starrocks-fe': unknown('no answer within 20 s') } };
-    const found = diagnose(three, alone, logs('10.0.0.1', '10.0.0.2'));
+    const found = diagnoseCluster(three, alone, logs('10.0.0.1', '10.0.0.2'));
     expect(found.slice(0, 2).map(({ node, code }) => [node, code])).toEqual([
       ['10.0.0.1/starrocks-fe', 'D_CRASHES'],
       ['10.0.0.2/starrocks-fe', 'D_CRASHES'],
@@ -67,7 +67,7 @@ describe('an FE that ends because of its conf', () => {
 
 it('a cluster that nobody has deployed yet has one thing to do', () => {
   const desired = cluster([{}, {}, {}]);
-  expect(diagnose(desired, emptyWorld(desired), new Map())).toMatchObject([
+  expect(diagnoseCluster(desired, emptyWorld(desired), new Map())).toMatchObject([
     { node: 'cluster', code: 'D_NOT_DEPLOYED' },
   ]);
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { endedNormally, excerpt, firstError } from '#deploy/diagnose/excerpt.ts';
+import { exitMayBeTransient, firstLogError, logExcerpt } from '#deploy/diagnose/excerpt.ts';
 import { BEGINNING, FEW_FILES, STOPPED } from './failed-starts.ts';
 import { HEALTHY_STARTS, healthyStart } from './healthy-starts.ts';
 
@@ -27,7 +27,7 @@ const unreadable = [
 
 describe('the excerpt of a log', () => {
   it('is the errors of the start that failed, with the heads of their traces, while the next start has begun', () => {
-    const lines = excerpt(`${unreadable}\n${unreadable}\n${AGAIN}`);
+    const lines = logExcerpt(`${unreadable}\n${unreadable}\n${AGAIN}`);
     expect(lines.slice(1, 8)).toEqual([
       error('load meta block 12 failed'),
       'java.io.IOException: unexpected end',
@@ -41,32 +41,32 @@ describe('the excerpt of a log', () => {
   });
 
   it('has no line of the log4j configuration, which comes first at every start', () => {
-    expect(excerpt(AGAIN).join('\n')).not.toMatch(/<|RollingFile/);
-    expect(excerpt(AGAIN)).not.toEqual([]);
+    expect(logExcerpt(AGAIN).join('\n')).not.toMatch(/<|RollingFile/);
+    expect(logExcerpt(AGAIN)).not.toEqual([]);
   });
 
   it('is what the process wrote, in words that mean nothing here, while the next start has begun', () => {
     const start = '2026-12-01T08:00:00Z be-entrypoint: starting with the storage of cluster 1';
-    expect(excerpt([start, 'out of luck', start].join('\n'))).toEqual([start, 'out of luck']);
+    expect(logExcerpt([start, 'out of luck', start].join('\n'))).toEqual([start, 'out of luck']);
   });
 
   it('is bounded, whatever the log holds', () => {
     const many = Array.from({ length: 5000 }, (_, at) =>
       error(`${'x'.repeat(at % 3000)} ${String.fromCharCode(97 + (at % 26))}`),
     );
-    const lines = excerpt(many.join('\n'));
+    const lines = logExcerpt(many.join('\n'));
     expect(lines).toHaveLength(30);
     expect(Math.max(...lines.map(line => line.length))).toBeLessThan(450);
   });
 
   it('says once what the log repeats', () => {
     const repeated = Array.from({ length: 100 }, (_, at) => error(`try ${at} failed`));
-    expect(excerpt([error('the reason'), ...repeated].join('\n'))[0]).toBe(error('the reason'));
-    expect(excerpt([error('the reason'), ...repeated].join('\n'))).toHaveLength(7);
+    expect(logExcerpt([error('the reason'), ...repeated].join('\n'))[0]).toBe(error('the reason'));
+    expect(logExcerpt([error('the reason'), ...repeated].join('\n'))).toHaveLength(7);
   });
 
   it('leaves out the troubles from before the node was last up', () => {
-    const lines = excerpt(`${unreadable}\n${AGAIN}\n${UP}\n${error('out of disk')}`);
+    const lines = logExcerpt(`${unreadable}\n${AGAIN}\n${UP}\n${error('out of disk')}`);
     expect(lines).toEqual([error('out of disk')]);
   });
 
@@ -75,8 +75,8 @@ describe('the excerpt of a log', () => {
       { length: 50 },
       (_, at) => `2026-12-01T08:00:${at}Z fe-entrypoint: waiting for an FE, ${at} s`,
     );
-    expect(excerpt(waits.join('\n'))).toEqual(waits.slice(-30));
-    expect(excerpt('')).toEqual([]);
+    expect(logExcerpt(waits.join('\n'))).toEqual(waits.slice(-30));
+    expect(logExcerpt('')).toEqual([]);
   });
 
   it.each([
@@ -91,22 +91,22 @@ describe('the excerpt of a log', () => {
     ],
   ])('knows the complaint of %s', (_, line) => {
     const log = `${AGAIN}\n${line}\n${AGAIN}`;
-    expect(firstError(log)).toBe(line);
-    expect(excerpt(log)).toContain(line);
+    expect(firstLogError(log)).toBe(line);
+    expect(logExcerpt(log)).toContain(line);
   });
 });
 
 it.each(HEALTHY_STARTS.filter(which => !which.includes('joins')))('a healthy start has no first error: %s', which => {
-  expect(firstError(healthyStart(which, '4.1'))).toBeNull();
+  expect(firstLogError(healthyStart(which, '4.1'))).toBeNull();
 });
 
 it('a normal stop of a BE has no first error, and neither have the complaints of its start script', () => {
-  expect(firstError(`${STOPPED}\n${BEGINNING}`)).toBeNull();
+  expect(firstLogError(`${STOPPED}\n${BEGINNING}`)).toBeNull();
 });
 
 it('the stack trace of a BE does not push its errors aside', () => {
-  expect(firstError(FEW_FILES)).toContain('File descriptor number is less than 60000');
-  expect(excerpt(FEW_FILES).filter(line => line.includes('@'))).toHaveLength(2);
+  expect(firstLogError(FEW_FILES)).toContain('File descriptor number is less than 60000');
+  expect(logExcerpt(FEW_FILES).filter(line => line.includes('@'))).toHaveLength(2);
 });
 
 describe('an end', () => {
@@ -119,14 +119,14 @@ describe('an end', () => {
     '2026-12-01T08:05:00Z fe-entrypoint: no FE of the cluster answered within 300 s: 10.0.0.1:8030 is not ready.',
     '2026-12-01T08:05:00Z be-entrypoint: no FE registered this BE within 300 s: no FE was asked yet.',
   ])('that may pass by itself is a normal one: %s', log => {
-    expect(endedNormally(log)).toBe(true);
+    expect(exitMayBeTransient(log)).toBe(true);
   });
 
   it('for another reason is not, though the log is full of warnings that pass', () => {
-    expect(endedNormally(`${healthyStart('an FE that joins', '4.1')}\n${error('load meta block 12 failed')}`)).toBe(
-      false,
-    );
-    expect(endedNormally(healthyStart('an FE that joins', '4.1'))).toBe(false);
-    expect(endedNormally('')).toBe(false);
+    expect(
+      exitMayBeTransient(`${healthyStart('an FE that joins', '4.1')}\n${error('load meta block 12 failed')}`),
+    ).toBe(false);
+    expect(exitMayBeTransient(healthyStart('an FE that joins', '4.1'))).toBe(false);
+    expect(exitMayBeTransient('')).toBe(false);
   });
 });

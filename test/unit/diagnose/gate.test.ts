@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { Reach } from '#deploy/conditions/condition.ts';
-import { dangers, gateQuestions } from '#deploy/diagnose/gate.ts';
+import type { ConnectResult } from '#deploy/conditions/condition.ts';
+import { evaluatePreflight, preflightQuestions } from '#deploy/diagnose/gate.ts';
 import type { ProbeAnswer } from '#deploy/machine/probe.ts';
 import { makePlan, type Wave } from '#deploy/plan/plan.ts';
 import { known, unknown, type World } from '#deploy/world/world.ts';
@@ -14,7 +14,7 @@ const world: World = {
   hosts: Object.fromEntries(desired.hosts.map(host => [host.address, known(wellMachine())])),
 };
 
-const answer = (facts: Record<string, string> = {}, reach: Record<string, Reach> = {}): ProbeAnswer => ({
+const answer = (facts: Record<string, string> = {}, reach: Record<string, ConnectResult> = {}): ProbeAnswer => ({
   containers: {},
   logs: [],
   machine: { ...good, ...facts },
@@ -36,13 +36,13 @@ const waves = (
 const all = waves(...desired.hosts.map(({ address }) => ['add', address] as const));
 
 const asked = (from: World = world, what = all) =>
-  [...gateQuestions(desired, from, what)].flatMap(([address, all]) =>
+  [...preflightQuestions(desired, from, what)].flatMap(([address, all]) =>
     all.flatMap(one => (one.kind === 'tcp' ? [`${address} ${one.address}:${one.port}`] : [])),
   );
 
 describe('the gate of a deploy', () => {
   it('lets machines pass on which nothing is missing', () => {
-    expect(dangers(compiled, world, answers())).toEqual({ problems: [], warnings: [] });
+    expect(evaluatePreflight(compiled, world, answers())).toEqual({ problems: [], warnings: [] });
   });
 
   it('asks each machine for the ways that it lives on', () => {
@@ -65,12 +65,16 @@ describe('the gate of a deploy', () => {
   });
 
   it('stops before a BE on a processor without AVX2', () => {
-    const { problems } = dangers(compiled, world, answers({ '10.0.0.2': answer({ avx2: 'no' }) }));
+    const { problems } = evaluatePreflight(compiled, world, answers({ '10.0.0.2': answer({ avx2: 'no' }) }));
     expect(problems).toEqual([expect.objectContaining({ code: 'E_NO_AVX2', host: '10.0.0.2', step: 'plan' })]);
   });
 
   it.each(['timeout', 'unreachable'] as const)('stops where a way between machines ends in %s', reach => {
-    const { problems } = dangers(compiled, world, answers({ '10.0.0.2': answer({}, { '10.0.0.1:9010': reach }) }));
+    const { problems } = evaluatePreflight(
+      compiled,
+      world,
+      answers({ '10.0.0.2': answer({}, { '10.0.0.1:9010': reach }) }),
+    );
     expect(problems).toEqual([
       expect.objectContaining({
         code: 'E_BLOCKED',
@@ -81,13 +85,17 @@ describe('the gate of a deploy', () => {
   });
 
   it.each(['open', 'refused', 'unknown'] as const)('passes where a way is %s', reach => {
-    const { problems } = dangers(compiled, world, answers({ '10.0.0.2': answer({}, { '10.0.0.1:9010': reach }) }));
+    const { problems } = evaluatePreflight(
+      compiled,
+      world,
+      answers({ '10.0.0.2': answer({}, { '10.0.0.1:9010': reach }) }),
+    );
     expect(problems).toEqual([]);
   });
 
   it('warns of what costs time or data later, with the command', () => {
     const slow = answer({ reverse_lookup: 'hangs', swap_kib: '100', huge_pages: '[always] never', somaxconn: '1' });
-    const { problems, warnings } = dangers(compiled, world, answers({ '10.0.0.1': slow }));
+    const { problems, warnings } = evaluatePreflight(compiled, world, answers({ '10.0.0.1': slow }));
     expect(problems).toEqual([]);
     expect(warnings).toEqual([
       expect.stringMatching(/^10\.0\.0\.1 has 1 MiB of swap\. .*: `sudo swapoff -a/),
@@ -99,25 +107,25 @@ describe('the gate of a deploy', () => {
   it('does not warn of a limit that cluster.yaml has lowered already', () => {
     const limited = answers({ '10.0.0.1': answer({ docker_nofile: '20000', docker_caps: '00000000a80425fb' }) });
     const lowered = new Map([['10.0.0.1', new Map([['.env', Buffer.from('NOFILE=20000\n')]])]]);
-    expect(dangers(compiled, world, limited).warnings).toEqual([expect.stringContaining('20000 open files')]);
-    expect(dangers({ cluster: desired, files: lowered }, world, limited).warnings).toEqual([]);
+    expect(evaluatePreflight(compiled, world, limited).warnings).toEqual([expect.stringContaining('20000 open files')]);
+    expect(evaluatePreflight({ cluster: desired, files: lowered }, world, limited).warnings).toEqual([]);
   });
 
   it('neither stops nor warns for what was not answered', () => {
-    expect(dangers(compiled, world, new Map())).toEqual({ problems: [], warnings: [] });
+    expect(evaluatePreflight(compiled, world, new Map())).toEqual({ problems: [], warnings: [] });
   });
 
   const watched = cluster([{}, { be: 2 }, { fe: null, be: 0, tools: '' }]);
 
   it('asks a machine that only watches the cluster whether it reaches every FE and BE', () => {
-    expect(gateQuestions(watched, world, all).get('10.0.0.3')).toEqual([
+    expect(preflightQuestions(watched, world, all).get('10.0.0.3')).toEqual([
       { kind: 'tcp', address: '10.0.0.1', port: 8030 },
       { kind: 'tcp', address: '10.0.0.2', port: 8030 },
       { kind: 'tcp', address: '10.0.0.1', port: 8040 },
       { kind: 'tcp', address: '10.0.0.2', port: 8040 },
       { kind: 'tcp', address: '10.0.0.2', port: 8041 },
     ]);
-    expect([...gateQuestions(watched, world, waves(['restart', '10.0.0.1'])).keys()]).toEqual(['10.0.0.1']);
+    expect([...preflightQuestions(watched, world, waves(['restart', '10.0.0.1'])).keys()]).toEqual(['10.0.0.1']);
   });
 
   it('warns, and does not stop, where Prometheus cannot reach a node', () => {
@@ -125,7 +133,9 @@ describe('the gate of a deploy', () => {
       {},
       { '10.0.0.1:8040': 'timeout', '10.0.0.2:8030': 'unreachable', '10.0.0.2:8041': 'refused' },
     );
-    expect(dangers({ cluster: watched, files: new Map() }, world, answers({ '10.0.0.3': blind }))).toMatchSnapshot({
+    expect(
+      evaluatePreflight({ cluster: watched, files: new Map() }, world, answers({ '10.0.0.3': blind })),
+    ).toMatchSnapshot({
       problems: [],
     });
   });
@@ -134,24 +144,26 @@ describe('the gate of a deploy', () => {
     const behind = cluster([{}, { fe: null, be: 0, proxy: '' }]);
     const blind = answer({}, { '10.0.0.1:9030': 'timeout', '10.0.0.1:8030': 'open' });
     expect(
-      gateQuestions(behind, world, all)
+      preflightQuestions(behind, world, all)
         .get('10.0.0.2')
         ?.map(one => 'port' in one && one.port),
     ).toEqual([9030, 8030]);
     expect(
-      dangers({ cluster: behind, files: new Map() }, world, answers({ '10.0.0.2': blind })).warnings,
+      evaluatePreflight({ cluster: behind, files: new Map() }, world, answers({ '10.0.0.2': blind })).warnings,
     ).toMatchSnapshot();
   });
 
   describe('the address of clients', () => {
     const front = { fe: null, be: 0, proxy: '', keepalived: '' };
     const behind = cluster([{}, front, front]);
-    const refusals = (reach: Record<string, Reach>, from: World = world) =>
-      dangers({ cluster: behind, files: new Map() }, from, answers({ '10.0.0.2': answer({}, reach) })).problems.map(
-        ({ code, message }) => `${code} ${message}`,
-      );
+    const refusals = (reach: Record<string, ConnectResult>, from: World = world) =>
+      evaluatePreflight(
+        { cluster: behind, files: new Map() },
+        from,
+        answers({ '10.0.0.2': answer({}, reach) }),
+      ).problems.map(({ code, message }) => `${code} ${message}`);
     const tried = (from: World) =>
-      gateQuestions(behind, from, all)
+      preflightQuestions(behind, from, all)
         .get('10.0.0.2')
         ?.flatMap(one => (one.kind === 'tcp' && one.address === MOVING ? one.port : []));
 
@@ -172,11 +184,13 @@ describe('the gate of a deploy', () => {
 
   it('leaves a machine in maintenance alone', () => {
     const resting = cluster([{}, { maintenance: true }, { fe: null }]);
-    expect([...gateQuestions(resting, world, all).keys()]).toEqual(['10.0.0.1', '10.0.0.3']);
+    expect([...preflightQuestions(resting, world, all).keys()]).toEqual(['10.0.0.1', '10.0.0.3']);
   });
 
   it('asks a machine where something is restarted what would keep it from coming back, and no other', () => {
-    const kinds = [...gateQuestions(desired, deployed(desired), waves(['restart', '10.0.0.2'], ['label', '10.0.0.1']))];
+    const kinds = [
+      ...preflightQuestions(desired, deployed(desired), waves(['restart', '10.0.0.2'], ['label', '10.0.0.1'])),
+    ];
     expect(kinds.map(([address, questions]) => [address, questions[0]])).toEqual([
       ['10.0.0.2', expect.objectContaining({ kind: 'machine', before: 'start' })],
     ]);
@@ -186,30 +200,32 @@ describe('the gate of a deploy', () => {
 
   it('warns before a reboot where Docker would stay down, and the nodes with it', () => {
     const reboot = waves(['reboot', '10.0.0.2']);
-    expect(gateQuestions(desired, deployed(desired), reboot).get('10.0.0.2')?.[0]).toMatchObject({ before: 'reboot' });
+    expect(preflightQuestions(desired, deployed(desired), reboot).get('10.0.0.2')?.[0]).toMatchObject({
+      before: 'reboot',
+    });
     const disabled = answers({ '10.0.0.2': answer({ docker_restarts_at_boot: 'disabled' }) });
-    expect(dangers(compiled, deployed(desired), disabled).warnings).toEqual([
+    expect(evaluatePreflight(compiled, deployed(desired), disabled).warnings).toEqual([
       expect.stringMatching(/^Docker on 10\.0\.0\.2 does not start at boot .*`sudo systemctl enable docker`\.$/),
     ]);
   });
 
   it('asks nothing when nothing is to be done, or what is down is to be started', () => {
     const there = deployed(desired);
-    expect(gateQuestions(desired, there, makePlan(desired, there, everything).waves).size).toBe(0);
+    expect(preflightQuestions(desired, there, makePlan(desired, there, everything).waves).size).toBe(0);
     const down = stopped(there, '10.0.0.2', 'starrocks-be');
     const plan = makePlan(desired, down, everything);
     expect(plan.waves.flatMap(wave => wave.steps.map(step => step.action))).toEqual(['start']);
-    expect(gateQuestions(desired, down, plan.waves).size).toBe(0);
+    expect(preflightQuestions(desired, down, plan.waves).size).toBe(0);
   });
 
   it('judges by the little that it asked before a restart', () => {
     const machine = { missing_tools: '', reverse_lookup: 'hangs', inodes_free: '17' };
     const brief = { ...answer(), machine };
-    const told = dangers(compiled, world, new Map([['10.0.0.1', brief]]));
+    const told = evaluatePreflight(compiled, world, new Map([['10.0.0.1', brief]]));
     expect(told.problems).toEqual([]);
     expect(told.warnings).toEqual([expect.stringContaining('17 more files'), expect.stringContaining('A look-up')]);
     const without = { ...brief, machine: { ...brief.machine, missing_tools: 'flock ' } };
-    expect(dangers(compiled, world, new Map([['10.0.0.1', without]])).problems.map(one => one.code)).toEqual([
+    expect(evaluatePreflight(compiled, world, new Map([['10.0.0.1', without]])).problems.map(one => one.code)).toEqual([
       'E_TOOLS',
     ]);
   });

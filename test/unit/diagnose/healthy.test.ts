@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import { causes } from '#deploy/diagnose/causes.ts';
+import { KNOWN_CAUSES } from '#deploy/diagnose/causes.ts';
 import { evidenceOf } from '#deploy/diagnose/evidence.ts';
-import { lookAt } from '#deploy/world/situation.ts';
+import { readOnlyView } from '#deploy/world/situation.ts';
 import { BEGINNING, STOPPED } from './failed-starts.ts';
 import { HEALTHY_LIFE, HEALTHY_STARTS, healthyStart, RELEASES } from './healthy-starts.ts';
 import { answersWith, BE, desired, FE, type Sickness, worldWith } from './sick.ts';
 
 /** Codes of every cause that speaks, not only of the three that are shown. */
 function spoken(key: string, sickness: Sickness): string[] {
-  const v = lookAt(desired, worldWith(key, sickness));
+  const v = readOnlyView(desired, worldWith(key, sickness));
   const node = [...v.frontends, ...v.backends].find(one => one.key === key);
   if (node === undefined) throw new Error(`there is no ${key}`);
   const evidence = evidenceOf(v, node, answersWith(key, sickness));
-  return causes.filter(cause => cause.recognise(evidence) !== null).map(cause => cause.code);
+  return KNOWN_CAUSES.filter(cause => cause.recognise(evidence) !== null).map(cause => cause.code);
 }
 
 /** The leader has lost this node for a reason that its log does not tell. */

@@ -5,7 +5,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { DeployError } from '#deploy/error.ts';
-import { type ProbeAnswer, parseProbe, probeCommand, type Question } from '#deploy/machine/probe.ts';
+import { type ProbeAnswer, type ProbeQuestion, parseProbe, probeCommand } from '#deploy/machine/probe.ts';
 import { processTable } from '../../process-table.ts';
 import { describeOnMachines, Machine, type Shell } from '../machine/machine.ts';
 
@@ -33,7 +33,7 @@ function program(m: Machine, name: string, text: string): void {
   chmodSync(path, 0o755);
 }
 
-async function ask(m: Machine, questions: readonly Question[], before = ''): Promise<ProbeAnswer> {
+async function ask(m: Machine, questions: readonly ProbeQuestion[], before = ''): Promise<ProbeAnswer> {
   const { stdout } = await m.exec(before + probeCommand(questions));
   return parseProbe(questions, stdout);
 }
@@ -193,7 +193,7 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
   it('asks all ports at once: twenty that are silent take no longer than one', async () => {
     const silent = await silentPorts(20);
     const port = await openPort();
-    const questions = [...silent, port].map((port): Question => ({ kind: 'tcp', address: local, port }));
+    const questions = [...silent, port].map((port): ProbeQuestion => ({ kind: 'tcp', address: local, port }));
     const { reach } = await ask(machine(shell), questions);
     expect(Object.values(reach)).toEqual([...silent.map(() => 'timeout'), 'open']);
     expect(stillTrying(silent)).toEqual([]);
@@ -211,7 +211,7 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
   it('tells of a name server that does not answer', async () => {
     const m = machine(shell);
     program(m, 'getent', 'exit 124');
-    const asked: Question[] = [{ kind: 'machine', address: '10.0.0.7', folder: m.deploy }];
+    const asked: ProbeQuestion[] = [{ kind: 'machine', address: '10.0.0.7', folder: m.deploy }];
     expect((await ask(m, asked)).machine['reverse_lookup']).toBe('hangs');
     program(m, 'getent', 'exit 2');
     expect((await ask(m, asked)).machine['reverse_lookup']).toBe('answers');
@@ -248,7 +248,7 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
     const names = ['db-1.internal', 'db-2.internal'];
     const { reach } = await ask(
       m,
-      names.map((address): Question => ({ kind: 'tcp', address, port })),
+      names.map((address): ProbeQuestion => ({ kind: 'tcp', address, port })),
     );
     expect(reach).toEqual({ [`db-1.internal:${port}`]: 'open', [`db-2.internal:${port}`]: 'unknown' });
   });
@@ -257,7 +257,7 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
     const m = machine(shell);
     program(m, 'getent', 'exit 124');
     const port = await openPort();
-    const asked: Question[] = [
+    const asked: ProbeQuestion[] = [
       { kind: 'machine', address: '10.0.0.7', folder: m.deploy, before: 'start' },
       { kind: 'tcp', address: local, port },
     ];
@@ -327,7 +327,7 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
 describe('the answer of a probe', () => {
   it('that was cut is none', async () => {
     const m = machine('dash');
-    const questions: Question[] = [{ kind: 'tcp', address: local, port: 1 }];
+    const questions: ProbeQuestion[] = [{ kind: 'tcp', address: local, port: 1 }];
     const { stdout } = await m.exec(probeCommand(questions));
     for (const length of [0, 20, stdout.lastIndexOf('\nend ')]) {
       expect(() => parseProbe(questions, stdout.slice(0, length))).toThrow(DeployError);

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { logQuestions, questions } from '#deploy/diagnose/questions.ts';
+import { diagnosisQuestions, logQuestions } from '#deploy/diagnose/questions.ts';
 import { unknown } from '#deploy/world/world.ts';
 import { BE, desired, FE, healthy, worldWith } from './sick.ts';
 
 /** Questions as a person would list them, without the logs. */
 const asked = (world: typeof healthy): Record<string, string[]> =>
   Object.fromEntries(
-    [...questions(desired, world)].map(([address, all]) => [
+    [...diagnosisQuestions(desired, world)].map(([address, all]) => [
       address,
       all.flatMap(one => {
         if (one.kind === 'tcp') return [`tcp ${one.address}:${one.port}`];

@@ -1,8 +1,8 @@
-import type { Reach } from '#deploy/conditions/condition.ts';
-import { diagnose } from '#deploy/diagnose/diagnose.ts';
+import type { ConnectResult } from '#deploy/conditions/condition.ts';
+import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import type { Diagnosis } from '#deploy/diagnose/diagnosis.ts';
 import type { ProbeAnswer } from '#deploy/machine/probe.ts';
-import type { BackendRow, Container, FrontendRow, HostWorld, World } from '#deploy/world/world.ts';
+import type { BackendRow, Container, FrontendRow, ObservedMachine, World } from '#deploy/world/world.ts';
 import { known, unknown } from '#deploy/world/world.ts';
 import { cluster, deployed, rowsOf, withMachine } from '../plan/worlds.ts';
 
@@ -17,13 +17,13 @@ export interface Sickness {
   /** Its row; null: it has none. */
   readonly row?: Partial<FrontendRow & BackendRow> | null;
   readonly container?: Partial<Container> | null;
-  readonly machine?: (machine: HostWorld) => HostWorld;
+  readonly machine?: (machine: ObservedMachine) => ObservedMachine;
   /** Lines of its container's log. */
   readonly log?: string;
   readonly facts?: Readonly<Record<string, string>>;
   readonly end?: Partial<ProbeAnswer['containers'][string]>;
   /** What machines found on their ways: `from>address:port`. */
-  readonly reach?: Readonly<Record<string, Reach>>;
+  readonly reach?: Readonly<Record<string, ConnectResult>>;
   /** What the node itself says; a closed port if nothing is given. */
   readonly answer?: World['answers'][string];
   /** Why the cluster brings no rows. */
@@ -99,7 +99,7 @@ export function answersWith(
 
 /** Diagnoses of that node, best first. */
 export const diagnosed = (key: string, sickness: Sickness): Diagnosis[] =>
-  diagnose(desired, worldWith(key, sickness), answersWith(key, sickness)).filter(one => one.node === key);
+  diagnoseCluster(desired, worldWith(key, sickness), answersWith(key, sickness)).filter(one => one.node === key);
 
 /** Code and sign of the most likely cause. */
 export function first(key: string, sickness: Sickness): { code: string; seen: string } {

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { DeployError } from '#deploy/error.ts';
-import { type GitHub, gitHub } from '#deploy/github/client.ts';
+import { createGitHubClient, type GitHub } from '#deploy/github/client.ts';
 import { syncIssue } from '#deploy/github/sync-issue.ts';
 import { upsertComment } from '#deploy/github/upsert-comment.ts';
 import { GitHubServer } from '../../github/server.ts';
@@ -14,7 +14,7 @@ beforeEach(async () => {
   server = await GitHubServer.start();
   waited = [];
   const wait = async (seconds: number) => void waited.push(seconds);
-  github = gitHub({ token: 'marked-token', repository: 'acme/infra', api: server.url, wait });
+  github = createGitHubClient({ token: 'marked-token', repository: 'acme/infra', api: server.url, wait });
 });
 
 afterEach(() => server.stop());
@@ -190,7 +190,7 @@ describe('a rate limit', () => {
       // The answers to the others were sent before this one.
       await problemOf(github.get('pulls/7'));
     };
-    const limited = gitHub({ token: 't', repository: 'acme/infra', api: server.url, wait });
+    const limited = createGitHubClient({ token: 't', repository: 'acme/infra', api: server.url, wait });
     const all = await Promise.all(['a', 'b', 'c'].map(path => problemOf(limited.get(path))));
     expect(all.map(problem => problem.message)).toEqual(
       ['a', 'b', 'c'].map(path => `GitHub answered GET ${path} with 404: Not Found.`),

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { apiAt, hostOf, tokenFor } from '#deploy/github/server.ts';
+import { apiUrlOfServer, gitUrlHost, tokenForServer } from '#deploy/github/server.ts';
 
 it.each([
   ['https://github.com/acme/infra.git', 'github.com'],
@@ -14,7 +14,7 @@ it.each([
   ['C:\\git\\infra', null],
   ['', null],
 ])('the server of %j is %j', (url, host) => {
-  expect(hostOf(url)).toBe(host);
+  expect(gitUrlHost(url)).toBe(host);
 });
 
 const run = {
@@ -25,12 +25,12 @@ const run = {
 
 describe('a token', () => {
   it('goes to its own server alone', () => {
-    expect(tokenFor('github.com', run)).toBeNull();
-    expect(tokenFor('ghe.example', run)).toBe('own');
+    expect(tokenForServer('github.com', run)).toBeNull();
+    expect(tokenForServer('ghe.example', run)).toBe('own');
     const terminal = { GH_TOKEN: 'of github.com', GH_ENTERPRISE_TOKEN: 'of a server' };
-    expect(tokenFor('github.com', terminal)).toBe('of github.com');
-    expect(tokenFor('ghe.example', terminal)).toBe('of a server');
-    expect(tokenFor('github.com', { GH_ENTERPRISE_TOKEN: 'of a server' })).toBeNull();
+    expect(tokenForServer('github.com', terminal)).toBe('of github.com');
+    expect(tokenForServer('ghe.example', terminal)).toBe('of a server');
+    expect(tokenForServer('github.com', { GH_ENTERPRISE_TOKEN: 'of a server' })).toBeNull();
   });
 });
 
@@ -43,6 +43,6 @@ describe('the API', () => {
     // A workflow on another server looks for releases of a project on github.com.
     ['github.com', run, 'https://api.github.com'],
   ])('of %s is on that server', (host, env, api) => {
-    expect(apiAt(host, env)).toBe(api);
+    expect(apiUrlOfServer(host, env)).toBe(api);
   });
 });

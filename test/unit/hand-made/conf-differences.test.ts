@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { withConfDifferences } from '#deploy/hand-made/conf-differences.ts';
-import { containerDifferences, otherSpillFolder } from '#deploy/hand-made/container-differences.ts';
-import { confValues } from '#deploy/world/conf-values.ts';
+import { containerDifferences, spillFolderDifference } from '#deploy/hand-made/container-differences.ts';
+import { parseCompiledConf } from '#deploy/world/conf-values.ts';
 import { freshMachine } from '#deploy/world/fresh-world.ts';
 import { known, unknown } from '#deploy/world/world.ts';
 import { Compiled } from '../world/compiled.ts';
@@ -11,7 +11,7 @@ const HOST = '10.0.0.1';
 const sample = new Compiled('default_replication_num: 1\n', { version: '3.3.18', hosts: [HOST], founder: HOST });
 const { desired } = sample;
 const compiled = sample.text(HOST, 'conf/fe/fe.conf');
-const envOf = (service: string) => Object.fromEntries(confValues(sample.text(HOST, `${service}.env`), {}));
+const envOf = (service: string) => Object.fromEntries(parseCompiledConf(sample.text(HOST, `${service}.env`), {}));
 const env = envOf('starrocks-fe');
 
 const handMade = {
@@ -235,6 +235,6 @@ describe('the conf of a hand-made BE', () => {
     ]);
     const hand = { ...handMade, service: 'starrocks-be', mounts };
     const compose = 'services: { starrocks-be: { volumes: ["/disk3/spill:/opt/starrocks/be/spill"] } }';
-    expect(otherSpillFolder(hand, compose, '/nvme/spill')).toEqual([]);
+    expect(spillFolderDifference(hand, compose, '/nvme/spill')).toEqual([]);
   });
 });

@@ -3,11 +3,11 @@ import { lexer } from 'marked';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { compile } from '#compiler/compile.ts';
-import { changesSince, isNewer } from '#deploy/install/changelog.ts';
-import { clusterYaml, ownFiles } from '#deploy/install/own-files.ts';
-import { thisRelease } from '#deploy/install/program-files.ts';
-import type { Release } from '#deploy/install/release.ts';
-import { template } from '#deploy/install/template.ts';
+import { changelogSince, isNewerProgramVersion } from '#deploy/install/changelog.ts';
+import { newClusterYaml, ownerFiles } from '#deploy/install/own-files.ts';
+import { bundledRelease } from '#deploy/install/program-files.ts';
+import type { ProgramRelease } from '#deploy/install/release.ts';
+import { templateFiles } from '#deploy/install/template.ts';
 import { planUpdate, workflowPatch } from '#deploy/install/update-plan.ts';
 import { VERSION } from '#deploy/version.ts';
 import { headingSlugs } from '../../check/heading-slugs.ts';
@@ -15,7 +15,7 @@ import { headingSlugs } from '../../check/heading-slugs.ts';
 describe('a new repository', () => {
   it.each([1, 2, 3, 30])('of %i machines compiles', count => {
     const hosts = Array.from({ length: count }, (_, at) => `10.0.0.${at + 1}`);
-    const text = clusterYaml({ name: 'analytics', hosts, version: '4.1.8' });
+    const text = newClusterYaml({ name: 'analytics', hosts, version: '4.1.8' });
     const { clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
     expect(diagnostics.filter(one => one.severity === 'error')).toEqual([]);
     expect(clusterJson?.hosts).toHaveLength(count);
@@ -23,12 +23,12 @@ describe('a new repository', () => {
 
   it('keeps what a person types as text', () => {
     const name = 'a: {b} # c';
-    expect(parse(clusterYaml({ name, hosts: ['10.0.0.1'], version: '4.1.8' })).cluster).toBe(name);
+    expect(parse(newClusterYaml({ name, hosts: ['10.0.0.1'], version: '4.1.8' })).cluster).toBe(name);
   });
 
   it('has no link that leads nowhere', () => {
-    const { action, workflows } = thisRelease('');
-    const files = new Map([...ownFiles('analytics'), ...Object.entries(action), ...Object.entries(workflows)]);
+    const { action, workflows } = bundledRelease('');
+    const files = new Map([...ownerFiles('analytics'), ...Object.entries(action), ...Object.entries(workflows)]);
     const pages = [...files].filter(([path]) => path.endsWith('.md') && !path.endsWith('CHANGELOG.md'));
     const links = pages.flatMap(([path, text]) =>
       [...text.matchAll(/\]\((?!https?:)([^)]+)\)/g)].map(([, link = '']) => {
@@ -47,7 +47,11 @@ describe('a new repository', () => {
   });
 });
 
-const release = (version: string, workflows: Record<string, string>, action: Record<string, string> = {}): Release => ({
+const release = (
+  version: string,
+  workflows: Record<string, string>,
+  action: Record<string, string> = {},
+): ProgramRelease => ({
   version,
   changelog: '',
   action,
@@ -85,13 +89,13 @@ describe('an update', () => {
 
   it('tells what changed since the release that is there', () => {
     const changelog = '# Changes\n\nWords.\n\n## 1.10.0\n\n- c\n\n## 1.9.0\n\n- b\n\n## 1.8.0\n\n- a\n';
-    expect(changesSince(changelog, '1.8.0')).toBe('## 1.10.0\n\n- c\n\n## 1.9.0\n\n- b');
-    expect(changesSince(changelog, '1.10.0')).toBe('');
-    expect([isNewer('1.10.0', '1.9.9'), isNewer('1.9.9', '1.10.0'), isNewer('1.0.0', '1.0.0')]).toEqual([
-      true,
-      false,
-      false,
-    ]);
+    expect(changelogSince(changelog, '1.8.0')).toBe('## 1.10.0\n\n- c\n\n## 1.9.0\n\n- b');
+    expect(changelogSince(changelog, '1.10.0')).toBe('');
+    expect([
+      isNewerProgramVersion('1.10.0', '1.9.9'),
+      isNewerProgramVersion('1.9.9', '1.10.0'),
+      isNewerProgramVersion('1.0.0', '1.0.0'),
+    ]).toEqual([true, false, false]);
   });
 
   it('has a changelog that begins with this release', () => {
@@ -105,6 +109,6 @@ describe('a repository that was made from the template', () => {
     const paths = ['cluster.yaml', 'generated/cluster.json', 'LICENSE', '.gitignore', 'compiler/compile.ts'];
     const unchanged = new Set(paths);
     const copied = { all: unchanged, unchanged, readme: '', manifest: {} };
-    expect(paths.filter(path => template(copied).isIts(path, ''))).toEqual(['compiler/compile.ts']);
+    expect(paths.filter(path => templateFiles(copied).isUnchanged(path, ''))).toEqual(['compiler/compile.ts']);
   });
 });

@@ -3,7 +3,7 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync,
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { MANUAL } from '#deploy/install/manual.ts';
+import { MANUAL_PAGES } from '#deploy/install/manual.ts';
 import { hasRelease, unpackRelease } from '../../old-release.ts';
 
 let folder: string;
@@ -165,8 +165,8 @@ describe('migrate of a repository from the template as it is today', () => {
     expect(repository.git('diff', '--cached', '--stat', '--', 'generated')).toBe('');
     expect(repository.read('README.md')).toBe('# Our clusters\n');
     expect(repository.files().filter(file => /^(compiler|\.ci|test)\/|tsconfig/.test(file))).toEqual([]);
-    expect(repository.files()).toEqual(expect.arrayContaining(Object.keys(MANUAL)));
-    expect(repository.files().filter(file => !(file in MANUAL)).length - compiled.length).toBeLessThan(27);
+    expect(repository.files()).toEqual(expect.arrayContaining(Object.keys(MANUAL_PAGES)));
+    expect(repository.files().filter(file => !(file in MANUAL_PAGES)).length - compiled.length).toBeLessThan(27);
   });
 
   it('ends in a repository that compiles, installs and can be updated', () => {

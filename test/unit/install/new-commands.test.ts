@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { withNewCommands } from '#deploy/install/new-commands.ts';
+import { withMissingScripts } from '#deploy/install/new-commands.ts';
 import { NPM_SCRIPTS } from '#deploy/install/own-files.ts';
 import { planUpdate } from '#deploy/install/update-plan.ts';
 
@@ -7,7 +7,7 @@ const release = { version: '1.0.0', changelog: '', action: {}, workflows: {} };
 const { backup, ...earlier } = NPM_SCRIPTS;
 
 const written = (manifest: string | null): string | undefined =>
-  planUpdate(release, withNewCommands(release, manifest), new Map(), true).write.get('package.json');
+  planUpdate(release, withMissingScripts(release, manifest), new Map(), true).write.get('package.json');
 
 it('an update adds the commands that are missing, and keeps all that the owner wrote', () => {
   const own = { name: 'ours', scripts: { ...earlier, format: 'prettier -w .' }, devDependencies: { prettier: '3' } };
@@ -27,5 +27,5 @@ it.each([
 it('an update never removes package.json', () => {
   const manifest = JSON.stringify({ scripts: earlier });
   const there = new Map([['package.json', manifest]]);
-  expect(planUpdate(withNewCommands(release, manifest), release, there, true).remove).toEqual([]);
+  expect(planUpdate(withMissingScripts(release, manifest), release, there, true).remove).toEqual([]);
 });

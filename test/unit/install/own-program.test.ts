@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { sourceOf } from '#deploy/install/own-program.ts';
+import { updateSourceOfUrl } from '#deploy/install/own-program.ts';
 
 // As npm 10 to 12 note where a package came from, and git where a clone did.
 it.each([
@@ -16,5 +16,5 @@ it.each([
   ['https://registry.example/starrocks-ha/-/starrocks-ha-0.3.0.tgz', null],
   ['file:starrocks-ha-0.3.0.tgz', null],
 ])('%s leads `update` to %s', (url, source) => {
-  expect(sourceOf(url)).toBe(source);
+  expect(updateSourceOfUrl(url)).toBe(source);
 });

@@ -1,18 +1,18 @@
 import { expect, test } from 'vitest';
 import { compile } from '#compiler/compile.ts';
-import { clusterYaml } from '#deploy/look/cluster-yaml.ts';
-import type { MachineSeen, MachinesSeen, RunningNode } from '#deploy/machine/machine-seen.ts';
-import type { ClusterSeen } from '#deploy/starrocks/cluster-seen.ts';
+import { importRunningCluster } from '#deploy/look/cluster-yaml.ts';
+import type { InventoryByAddress, MachineInventory, RunningNode } from '#deploy/machine/machine-seen.ts';
+import type { ClusterSurvey } from '#deploy/starrocks/cluster-seen.ts';
 import { known, unknown } from '#deploy/world/world.ts';
 import { backend, cluster, container, disk, frontend, node } from './seen.ts';
 
-const machine = (...nodes: RunningNode[]): MachineSeen => ({ facts: {}, nodes, root: true });
+const machine = (...nodes: RunningNode[]): MachineInventory => ({ facts: {}, nodes, root: true });
 
 /** The same nodes on each machine of the cluster. */
-const everywhere = (seen: ClusterSeen, ...nodes: RunningNode[]): MachinesSeen =>
+const everywhere = (seen: ClusterSurvey, ...nodes: RunningNode[]): InventoryByAddress =>
   Object.fromEntries(seen.backends.map(({ host }) => [host, known(machine(...nodes))]));
 
-const inContainers = (seen: ClusterSeen): ClusterSeen => ({
+const inContainers = (seen: ClusterSurvey): ClusterSurvey => ({
   ...seen,
   disks: Object.fromEntries(seen.backends.map(({ id }) => [id, known([disk({ path: '/opt/starrocks/be/storage' })])])),
 });
@@ -41,7 +41,7 @@ test('three machines with containers are described whole, and the file compiles'
     backends: seen.backends.map((row, at) => ({ ...row, location: `rack:r${at}` })),
   };
   const conf = 'JAVA_OPTS="-Xmx16384m"\nqe_slow_log_ms = 777\naudit_log_modules = query\nqe_max_connection = 4096\n';
-  const { text, notes } = clusterYaml(changed, everywhere(seen, node('fe', { conf }), node('be')), {
+  const { text, notes } = importRunningCluster(changed, everywhere(seen, node('fe', { conf }), node('be')), {
     user: 'deploy',
     port: 2222,
   });
@@ -82,7 +82,7 @@ hosts:
 });
 
 test('SQL alone gives a file that compiles, and says what it could not see', () => {
-  const { text, notes } = clusterYaml(cluster(3, { open: true }), {}, null);
+  const { text, notes } = importRunningCluster(cluster(3, { open: true }), {}, null);
   expect(body(text)).toBe(`cluster: starrocks
 starrocks:
   version: 4.1.8
@@ -102,7 +102,7 @@ hosts:
 });
 
 test('of thirty machines the three with an FE are named', () => {
-  const { text } = clusterYaml(cluster(30), {}, null);
+  const { text } = importRunningCluster(cluster(30), {}, null);
   expect(body(text)).toContain('defaults:\n  fe: none\nhosts:\n');
   expect(body(text)).toContain(
     '  - address: 10.0.0.13\n    fe: follower\n    be:\n      mem_limit: 90%\n  - 10.0.0.14\n',
@@ -113,7 +113,7 @@ test('of thirty machines the three with an FE are named', () => {
 test('ports, an observer, and two BEs on one machine', () => {
   const seen = cluster(3);
   const ports = { be_port: 9061, http_port: 8041, brpc_port: 8061, heartbeat_port: 9051 };
-  const { text } = clusterYaml(
+  const { text } = importRunningCluster(
     {
       ...seen,
       frontends: [
@@ -142,7 +142,11 @@ test('what StarRocks does not read is left out, and what all machines have alike
     return node(kind, { container: container({ ...usual, mounts, env }) });
   };
   const backends = seen.backends.map(row => ({ ...row, http_port: 18040 }));
-  const { text, notes } = clusterYaml({ ...seen, backends }, everywhere(seen, byHand('fe'), byHand('be')), null);
+  const { text, notes } = importRunningCluster(
+    { ...seen, backends },
+    everywhere(seen, byHand('fe'), byHand('be')),
+    null,
+  );
   expect(notes).toEqual([]);
   expect(text).not.toMatch(/_HOST|\.sh/);
   expect(body(text)).toMatch(/^ {2}ports:\n {4}be_http_port: 18040\n/m);
@@ -165,7 +169,7 @@ test('secrets stay out of git, and what has no key is named', () => {
     }),
     meta: { path: '/data/fe/meta', free: 5e10, total: 1e11 },
   });
-  const { text, notes } = clusterYaml(
+  const { text, notes } = importRunningCluster(
     {
       ...seen,
       fe_settings: { '10.0.0.11': known({ ssl_keystore_password: 'hunter2', default_replication_num: '3' }) },
@@ -193,7 +197,7 @@ test('JVM options that the Java of the image does not have are left out and name
   const options =
     '-Xmx4096m -XX:SurvivorRatio=8 -XX:+UseConcMarkSweepGC -XX:+PrintGCDateStamps -XX:CMSInitiatingOccupancyFraction=80';
   const conf = `JAVA_OPTS="${options} -XX:MaxDirectMemorySize=8GB"\n`;
-  const { text, notes } = clusterYaml(seen, everywhere(seen, node('fe', { conf }), node('be')), null);
+  const { text, notes } = importRunningCluster(seen, everywhere(seen, node('fe', { conf }), node('be')), null);
   expect(body(text)).toContain('    fe_java_options: -XX:SurvivorRatio=8 -XX:MaxDirectMemorySize=8G\n');
   expect(notes).toEqual([
     'JVM options of the FE on 10.0.0.11 were left out, because Java 17 does not have them: -XX:+PrintGCDateStamps -XX:CMSInitiatingOccupancyFraction=80.',
@@ -205,11 +209,15 @@ test('JVM options that the Java of the image does not have are left out and name
 test('a BE keeps its CPUs, the memory of its NUMA node and its user', () => {
   const seen = inContainers(cluster(1, { be_settings: known({ '10011': { mem_limit: '240G' } }) }, 1));
   const settings = { user: '998:998', cpuset: '0-71', memory_nodes: '0' };
-  const { text } = clusterYaml(seen, everywhere(seen, node('fe', { user: '998:998' }), node('be', settings)), null);
+  const { text } = importRunningCluster(
+    seen,
+    everywhere(seen, node('fe', { user: '998:998' }), node('be', settings)),
+    null,
+  );
   expect(body(text)).toContain('      mem_limit: 240G\n      cpuset: 0-71\n      memory_nodes: "0"\n');
   expect(body(text)).toContain('    run_as: "998"\n');
   expect(errors(text)).toEqual([]);
-  const mixed = clusterYaml(seen, everywhere(seen, node('fe'), node('be', settings)), null);
+  const mixed = importRunningCluster(seen, everywhere(seen, node('fe'), node('be', settings)), null);
   expect(mixed.text).not.toContain('run_as:');
   expect(mixed.notes).toContain('The nodes on 10.0.0.11 run as different users, and `run_as` holds for all.');
 });
@@ -217,7 +225,8 @@ test('a BE keeps its CPUs, the memory of its NUMA node and its user', () => {
 test('a setting that is newer than this program counts as set only where the conf file has it', () => {
   const seen = cluster(3, {}, 1);
   const settings = { '10.0.0.11': known({ brand_new: '7', enable_http_auth: 'false' }) };
-  const described = (machines: MachinesSeen) => clusterYaml({ ...seen, fe_settings: settings }, machines, null);
+  const described = (machines: InventoryByAddress) =>
+    importRunningCluster({ ...seen, fe_settings: settings }, machines, null);
   expect(described({}).notes).toContain(
     'The FEs may have their own brand_new, enable_http_auth: this program does not know the defaults of 4.1.8.',
   );
@@ -230,7 +239,7 @@ test('a setting that is newer than this program counts as set only where the con
 test('a setting keeps the older name of the conf file; one that is in memory only is named', () => {
   const seen = cluster(3, {}, 1);
   const running = { tablet_sched_disable_balance: 'true', qe_slow_log_ms: '777' };
-  const { text, notes } = clusterYaml(
+  const { text, notes } = importRunningCluster(
     { ...seen, fe_settings: { '10.0.0.11': known(running) } },
     { '10.0.0.11': known(machine(node('fe', { conf: 'disable_balance = true\n' }))) },
     null,
@@ -250,7 +259,7 @@ test.each([
   ['object storage and no volume', { backends: [], volume: known(null) }, /no default storage volume/],
   ['object storage and BEs', { volume: known({ location: 's3://a/b', properties: {} }) }, /and has BEs/],
 ])('a cluster with %s is refused with the reason', (_name, more, message) => {
-  expect(() => clusterYaml(cluster(3, more), {}, null)).toThrow(message);
+  expect(() => importRunningCluster(cluster(3, more), {}, null)).toThrow(message);
 });
 
 test('a cluster on object storage is described with its volume, and its secrets become variables', () => {
@@ -267,7 +276,7 @@ test('a cluster on object storage is described with its volume, and its secrets 
       },
     }),
   });
-  const { text, notes } = clusterYaml(seen, {}, null);
+  const { text, notes } = importRunningCluster(seen, {}, null);
   expect(body(text)).toBe(`cluster: starrocks
 starrocks:
   version: 4.1.8
@@ -292,7 +301,7 @@ hosts:
 
 test('machines and FEs that nobody could see are named', () => {
   const seen = cluster(3);
-  const { notes } = clusterYaml(
+  const { notes } = importRunningCluster(
     {
       ...seen,
       fe_settings: { ...seen.fe_settings, '10.0.0.13': unknown('closed') },
@@ -315,7 +324,7 @@ test('machines and FEs that nobody could see are named', () => {
 test('a cluster by names keeps them, and machines whose nodes have addresses are named with the statement that helps', () => {
   const names = ['db-1.internal', 'db-2.internal', 'db-10.internal'];
   const [frontends, backends] = [names.map(host => ({ ...frontend(host) })), names.map(host => backend(host))];
-  const { text } = clusterYaml(cluster(3, { frontends, backends }), {}, null);
+  const { text } = importRunningCluster(cluster(3, { frontends, backends }), {}, null);
   expect(text).toContain('master_host: db-1.internal\n');
   expect(body(text)).toMatch(/hosts:\n {2}- db-1\.internal\n {2}- db-2\.internal\n {2}- db-10\.internal\n$/);
   const { clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
@@ -324,11 +333,11 @@ test('a cluster by names keeps them, and machines whose nodes have addresses are
     'db-1.internal',
   ]);
   const mixed = cluster(3, { frontends, backends: [...backends, backend('10.0.0.9')] });
-  expect(() => clusterYaml(mixed, {}, null)).toThrow(/under addresses \(10\.0\.0\.9\)/);
+  expect(() => importRunningCluster(mixed, {}, null)).toThrow(/under addresses \(10\.0\.0\.9\)/);
 });
 
 test('a cluster that cluster.yaml does not allow is refused with the reason and a draft', () => {
-  expect(() => clusterYaml(cluster(3, { backends: [] }), {}, null)).toThrow(
+  expect(() => importRunningCluster(cluster(3, { backends: [] }), {}, null)).toThrow(
     expect.objectContaining({
       problem: expect.objectContaining({
         code: 'E_NOT_IMPORTED',
@@ -341,7 +350,7 @@ test('a cluster that cluster.yaml does not allow is refused with the reason and 
 test('a limit of an FE with which the BE beside it would not start is left out and named', () => {
   const seen = inContainers(cluster(1, {}, 1));
   const fe = node('fe', { limits: { nofile: '4096', nproc: '65535' } });
-  const { text, notes } = clusterYaml(seen, everywhere(seen, fe, node('be')), null);
+  const { text, notes } = importRunningCluster(seen, everywhere(seen, fe, node('be')), null);
   expect(notes).toContainEqual(expect.stringMatching(/^Not imported: ulimits\.nofile of 10\.0\.0\.11\. /));
   expect(errors(text)).toEqual([]);
 });

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
-import { findings } from '#deploy/look/findings.ts';
-import type { ClusterSeen, StorageDisk } from '#deploy/starrocks/cluster-seen.ts';
+import { clusterFindings } from '#deploy/look/findings.ts';
+import type { ClusterSurvey, StorageDisk } from '#deploy/starrocks/cluster-seen.ts';
 import { known } from '#deploy/world/world.ts';
 import { backend, cluster, disk, frontend } from './seen.ts';
 
-const told = (seen: ClusterSeen): string[] =>
-  findings(seen).map(({ level, code, text }) => `${level} ${code}: ${text}`);
+const told = (seen: ClusterSurvey): string[] =>
+  clusterFindings(seen).map(({ level, code, text }) => `${level} ${code}: ${text}`);
 
 const three = cluster(3);
-const withDisk = (more: Partial<StorageDisk>, version = '4.1.8-70d1c24'): ClusterSeen => ({
+const withDisk = (more: Partial<StorageDisk>, version = '4.1.8-70d1c24'): ClusterSurvey => ({
   ...three,
   frontends: three.frontends.map(row => ({ ...row, version })),
   backends: three.backends.map(row => ({ ...row, version })),
@@ -20,7 +20,7 @@ test('a healthy cluster has none', () => {
   expect(told(three)).toEqual([]);
 });
 
-test.each<[string, ClusterSeen, string[]]>([
+test.each<[string, ClusterSurvey, string[]]>([
   [
     'nodes that are down come first, with the words of BEs and without those of FEs',
     {
@@ -75,6 +75,6 @@ test.each<[string, ClusterSeen, string[]]>([
     ['warning mixed-releases'],
   ],
 ])('%s', (_name, seen, wanted) => {
-  expect(findings(seen).map(({ level, code }) => `${level} ${code}`)).toEqual(wanted);
+  expect(clusterFindings(seen).map(({ level, code }) => `${level} ${code}`)).toEqual(wanted);
   expect(told(seen)).toMatchSnapshot();
 });

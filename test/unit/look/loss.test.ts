@@ -1,33 +1,34 @@
 import { expect, test } from 'vitest';
-import { lossOf } from '#deploy/look/loss.ts';
-import { machinesOf } from '#deploy/look/machine.ts';
-import type { Loss } from '#deploy/report/machine-table.ts';
-import type { ClusterSeen } from '#deploy/starrocks/cluster-seen.ts';
-import { newBackend } from '#deploy/world/fresh-world.ts';
+import { failureEffect } from '#deploy/look/loss.ts';
+import { membersByMachine } from '#deploy/look/machine.ts';
+import type { FailureEffect } from '#deploy/report/machine-table.ts';
+import type { ClusterSurvey } from '#deploy/starrocks/cluster-seen.ts';
+import { newBackendRow } from '#deploy/world/fresh-world.ts';
 import { type BackendRow, known, unknown } from '#deploy/world/world.ts';
 import { backend, cluster, frontend } from './seen.ts';
 
-const losses = (seen: ClusterSeen): string[] => machinesOf(seen).map(machine => worded(lossOf(machine, seen)));
-const worded = ({ severity, why }: Loss): string => `${severity}: ${why}`;
+const losses = (seen: ClusterSurvey): string[] =>
+  membersByMachine(seen).map(machine => worded(failureEffect(machine, seen)));
+const worded = ({ severity, why }: FailureEffect): string => `${severity}: ${why}`;
 
 const PAUSE = 'pause: 2 to 3 s without a leader';
 const NOTHING = 'none: nothing stops';
-const thin = (one: readonly string[], two: readonly string[] = []): Partial<ClusterSeen> => ({
+const thin = (one: readonly string[], two: readonly string[] = []): Partial<ClusterSurvey> => ({
   thin_tables: known({ one_replica: one, two_replicas: two, cut: false }),
 });
 
 const DOWN = 'none: it is down already';
-const unhealthy = (count: number, own = 0): Partial<ClusterSeen> => ({
+const unhealthy = (count: number, own = 0): Partial<ClusterSurvey> => ({
   tablets: known({ total: 144, unhealthy: count, own_unhealthy: own }),
 });
-const withBackends = (seen: ClusterSeen, chosen: readonly number[], change: Partial<BackendRow>): ClusterSeen => ({
+const withBackends = (seen: ClusterSurvey, chosen: readonly number[], change: Partial<BackendRow>): ClusterSurvey => ({
   ...seen,
   backends: seen.backends.map((row, at) => (chosen.includes(at) ? { ...row, ...change } : row)),
 });
 
 const three = cluster(3);
 
-test.each<[string, ClusterSeen, string[]]>([
+test.each<[string, ClusterSurvey, string[]]>([
   ['three healthy machines bear the loss of each', three, [PAUSE, NOTHING, NOTHING]],
   [
     'of two followers none may fail',
@@ -114,7 +115,7 @@ test.each<[string, ClusterSeen, string[]]>([
       ...three,
       backends: [],
       compute_nodes: ['10.0.0.21', '10.0.0.22'].map(host => ({
-        ...newBackend(host, 9050, 'cn'),
+        ...newBackendRow(host, 9050, 'cn'),
         alive: host.endsWith('1'),
       })),
     },

@@ -1,19 +1,19 @@
 import { expect, test } from 'vitest';
 import { machineFindings } from '#deploy/look/machine-findings.ts';
-import type { MachineSeen, RunningNode } from '#deploy/machine/machine-seen.ts';
+import type { MachineInventory, RunningNode } from '#deploy/machine/machine-seen.ts';
 import { known, unknown } from '#deploy/world/world.ts';
 import { node } from './seen.ts';
 
 const fe = (more: Partial<RunningNode> = {}): RunningNode =>
   node('fe', { conf: 'JAVA_OPTS = "-Xmx8192m -XX:+UseG1GC -Dsun.security.krb5.debug=true"\n', ...more });
 
-const machine = (nodes: readonly RunningNode[], facts: Record<string, string> = {}): MachineSeen => ({
+const machine = (nodes: readonly RunningNode[], facts: Record<string, string> = {}): MachineInventory => ({
   facts: { last_oom_kill: '', swap_kib: '0', huge_pages: 'always [madvise] never', swappiness: '0', ...facts },
   nodes,
   root: true,
 });
 
-const told = (...machines: MachineSeen[]): string[] =>
+const told = (...machines: MachineInventory[]): string[] =>
   machineFindings({
     '10.0.0.99': unknown('SSH does not answer'),
     ...Object.fromEntries(machines.map((one, at) => [`10.0.0.${11 + at}`, known(one)])),

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
-import { assess } from '#deploy/look/assessment.ts';
-import { page } from '#deploy/look/page.ts';
-import type { MachineSeen, RunningNode } from '#deploy/machine/machine-seen.ts';
-import { width } from '#deploy/report/table.ts';
-import type { ClusterSeen } from '#deploy/starrocks/cluster-seen.ts';
+import { assessCluster } from '#deploy/look/assessment.ts';
+import { assessmentPage } from '#deploy/look/page.ts';
+import type { MachineInventory, RunningNode } from '#deploy/machine/machine-seen.ts';
+import { textWidth } from '#deploy/report/table.ts';
+import type { ClusterSurvey } from '#deploy/starrocks/cluster-seen.ts';
 import { known, unknown } from '#deploy/world/world.ts';
 import { backend, cluster, frontend } from './seen.ts';
 
-const shown = (seen: ClusterSeen): string => page(assess(seen), 'never');
-const widest = (text: string): number => Math.max(...text.split('\n').map(width));
+const shown = (seen: ClusterSurvey): string => assessmentPage(assessCluster(seen), 'never');
+const widest = (text: string): number => Math.max(...text.split('\n').map(textWidth));
 
 test('three machines fit on a screen, with what the next release asks for', () => {
   const seen = cluster(3, { fe_settings: { '10.0.0.12': unknown('10.0.0.12:9030 cannot be reached') } });
@@ -22,9 +22,9 @@ test('StarRocks without containers is not taken over, but the way is said', () =
     ...{ user: '0:0', cpuset: '', memory_nodes: '' },
   });
   const machine = (unit: string) =>
-    known({ facts: {}, root: true, nodes: [node('fe', unit), node('be', '')] } satisfies MachineSeen);
+    known({ facts: {}, root: true, nodes: [node('fe', unit), node('be', '')] } satisfies MachineInventory);
   const machines = { '10.0.0.11': machine('starrocks-fe.service'), '10.0.0.12': machine('starrocks-fe.service') };
-  const text = page(assess(cluster(3), machines), 'never');
+  const text = assessmentPage(assessCluster(cluster(3), machines), 'never');
   expect(text.slice(text.indexOf('From processes'))).toMatchSnapshot();
 });
 
@@ -32,7 +32,7 @@ test('without a majority, an FE that does not answer is unknown, whatever the as
   const silent = unknown('10.0.0.12:9030 cannot be reached');
   const { fe_settings } = cluster(3);
   const seen = cluster(3, { led: false, fe_settings: { ...fe_settings, '10.0.0.12': silent, '10.0.0.13': silent } });
-  const text = page(assess(seen, { '10.0.0.12': unknown('no route to host') }), 'never');
+  const text = assessmentPage(assessCluster(seen, { '10.0.0.12': unknown('no route to host') }), 'never');
   expect(text).toMatch(/^10\.0\.0\.12 +unknown +unknown .+ not known: no answer$/m);
   // Its machine may still run the BE.
   expect(text).toMatch(/^10\.0\.0\.13 +unknown +1 /m);
@@ -75,6 +75,6 @@ test('a compute node beside BEs is counted and shown, and does not stand in for 
   expect(text).toMatch(/^10\.0\.0\.12 +follower +1 \+ 1 CN /m);
   const dead = compute_nodes.map(row => ({ ...row, alive: false }));
   expect(shown(cluster(3, { compute_nodes: dead }))).toMatch(/^10\.0\.0\.12 +follower +1 \+ CN down /m);
-  const [first] = assess(cluster(3, { compute_nodes, backends: [backend('10.0.0.11')] })).machines;
+  const [first] = assessCluster(cluster(3, { compute_nodes, backends: [backend('10.0.0.11')] })).machines;
   expect(first?.if_it_fails.why).toBe('outage: no other BEs run');
 });

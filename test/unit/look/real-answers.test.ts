@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
-import { clusterYaml } from '#deploy/look/cluster-yaml.ts';
+import { importRunningCluster } from '#deploy/look/cluster-yaml.ts';
 import type { RunningNode } from '#deploy/machine/machine-seen.ts';
-import { beSettings, storageDisks } from '#deploy/starrocks/survey-statements.ts';
+import { parseChangedBeSettings, parseStorageDisks } from '#deploy/starrocks/survey-statements.ts';
 import { known } from '#deploy/world/world.ts';
 import { transcript } from '../starrocks/transcript.ts';
 import { cluster, container, node } from './seen.ts';
 
 test('of the 21 settings that a BE prints otherwise than their defaults, four were set', () => {
-  expect(Object.keys(beSettings(transcript('4.1/be-configs-that-differ.tsv'))['10002'] ?? {})).toEqual([
+  expect(Object.keys(parseChangedBeSettings(transcript('4.1/be-configs-that-differ.tsv'))['10002'] ?? {})).toEqual([
     'mem_limit',
     'min_file_descriptor_number',
     'priority_networks',
@@ -18,7 +18,7 @@ test('of the 21 settings that a BE prints otherwise than their defaults, four we
 test('a BE that is down has told no settings, so none are guessed', () => {
   const seen = cluster(2, { be_settings: known({ '10011': { mem_limit: '3G' } }) });
   const backends = seen.backends.map((row, at) => ({ ...row, alive: at === 0 }));
-  const { text, notes } = clusterYaml({ ...seen, backends }, {}, null);
+  const { text, notes } = importRunningCluster({ ...seen, backends }, {}, null);
   expect(text.match(/mem_limit: .*/g)).toEqual(['mem_limit: 3G']);
   expect(notes).toContain('The memory limit and the settings of the BE on 10.0.0.12 are not known.');
 });
@@ -26,9 +26,9 @@ test('a BE that is down has told no settings, so none are guessed', () => {
 const mounts = { '/opt/starrocks/be/storage': '/ssd', '/opt/starrocks/be/storage-1': '/hdd' };
 
 function imported(disks: string, be: Partial<RunningNode>) {
-  const seen = cluster(1, { disks: { '10011': known(storageDisks(transcript(`4.1/${disks}.tsv`))) } }, 1);
+  const seen = cluster(1, { disks: { '10011': known(parseStorageDisks(transcript(`4.1/${disks}.tsv`))) } }, 1);
   const nodes = [node('fe'), node('be', { container: container({ mounts }), ...be })];
-  return clusterYaml(seen, { '10.0.0.11': known({ facts: {}, root: true, nodes }) }, null);
+  return importRunningCluster(seen, { '10.0.0.11': known({ facts: {}, root: true, nodes }) }, null);
 }
 
 const SSD_AND_HDD = /- path: \/ssd\n +medium: SSD\n +- path: \/hdd\n(?! +medium)/;

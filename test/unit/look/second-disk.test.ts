@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
-import { clusterYaml } from '#deploy/look/cluster-yaml.ts';
+import { importRunningCluster } from '#deploy/look/cluster-yaml.ts';
 import { known } from '#deploy/world/world.ts';
 import { cluster, container, node } from './seen.ts';
 
@@ -25,7 +25,7 @@ it.each(['/data2/be', '/srv/sr/data/be/storage2', '/srv/sr/disk2'])(
       node('fe', { container: container({ mounts: { [META]: '/srv/sr/data/fe/meta' } }) }),
       node('be', { container: container({ mounts }) }),
     ];
-    const { text } = clusterYaml(
+    const { text } = importRunningCluster(
       { ...seen, disks: Object.fromEntries(seen.backends.map(({ id }) => [id, disks])) },
       { '10.0.0.11': known({ facts: {}, root: true, nodes }) },
       null,

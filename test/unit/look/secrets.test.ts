@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import { holdsSecret } from '#compiler/rules/secret-conf.ts';
-import { assess } from '#deploy/look/assessment.ts';
-import { clusterYaml } from '#deploy/look/cluster-yaml.ts';
+import { assessCluster } from '#deploy/look/assessment.ts';
+import { importRunningCluster } from '#deploy/look/cluster-yaml.ts';
 import type { RunningNode } from '#deploy/machine/machine-seen.ts';
-import type { ClusterSeen } from '#deploy/starrocks/cluster-seen.ts';
-import { changedSettings } from '#deploy/world/changed-settings.ts';
+import type { ClusterSurvey } from '#deploy/starrocks/cluster-seen.ts';
+import { describeSettingChanges } from '#deploy/world/changed-settings.ts';
 import { known } from '#deploy/world/world.ts';
 import { backend, cluster, container, node } from './seen.ts';
 
@@ -14,8 +14,8 @@ const codes = (text: string): string[] =>
     .diagnostics.filter(({ severity, code }) => severity === 'error' || code.endsWith('_SECRET'))
     .map(({ code }) => code);
 
-const imported = (fe: Partial<RunningNode>, more: Partial<ClusterSeen> = {}): string =>
-  clusterYaml(
+const imported = (fe: Partial<RunningNode>, more: Partial<ClusterSurvey> = {}): string =>
+  importRunningCluster(
     cluster(1, more, 1),
     { '10.0.0.11': known({ facts: {}, root: true, nodes: [node('fe', fe), node('be')] }) },
     null,
@@ -51,7 +51,7 @@ describe.each([
       properties: { 'aws.s3.endpoint': url, 'aws.s3.region': 'eu-central-1', 'aws.s3.use_instance_profile': 'true' },
     });
     const compute_nodes = [backend('10.0.0.11', { computes: true })];
-    const { text } = clusterYaml(cluster(1, { backends: [], compute_nodes, volume }, 1), {}, null);
+    const { text } = importRunningCluster(cluster(1, { backends: [], compute_nodes, volume }, 1), {}, null);
     expect(text).not.toContain('hunter2');
     expect(text).toContain('secrets:\n    aws.s3.endpoint: AWS_S3_ENDPOINT\n');
   });
@@ -77,10 +77,10 @@ describe.each([
 
   test('is shown neither where FEs differ nor where a setting changes', () => {
     const fe_settings = { ...told.fe_settings, '10.0.0.12': known({ jwt_jwks_url: '' }) };
-    const page = JSON.stringify(assess(cluster(3, { fe_settings })));
+    const page = JSON.stringify(assessCluster(cluster(3, { fe_settings })));
     expect(page).toContain('jwt_jwks_url: a secret on 10.0.0.11');
     expect(page).not.toContain('hunter2');
-    expect(changedSettings('', `jwt_jwks_url = ${url}`)).toBe('another jwt_jwks_url');
+    expect(describeSettingChanges('', `jwt_jwks_url = ${url}`)).toBe('another jwt_jwks_url');
   });
 });
 

@@ -1,5 +1,5 @@
-import type { ContainerSeen, RunningNode } from '#deploy/machine/machine-seen.ts';
-import type { ClusterSeen, StorageDisk } from '#deploy/starrocks/cluster-seen.ts';
+import type { InventoryContainer, RunningNode } from '#deploy/machine/machine-seen.ts';
+import type { ClusterSurvey, StorageDisk } from '#deploy/starrocks/cluster-seen.ts';
 import { type BackendRow, type FrontendRow, known } from '#deploy/world/world.ts';
 
 export const frontend = (host: string, more: Partial<FrontendRow> = {}): FrontendRow => ({
@@ -50,7 +50,7 @@ export const disk = (more: Partial<StorageDisk> = {}): StorageDisk => ({
   ...more,
 });
 
-export const container = (more: Partial<ContainerSeen> = {}): ContainerSeen => ({
+export const container = (more: Partial<InventoryContainer> = {}): InventoryContainer => ({
   ...{ name: 'sr', image: 'starrocks/fe-ubuntu:4.1.8', network: 'host', mounts: {}, env: {}, extra_hosts: [] },
   ...more,
 });
@@ -76,7 +76,7 @@ export const node = (kind: 'fe' | 'be', more: Partial<RunningNode> = {}): Runnin
 });
 
 /** A healthy cluster: machines with an FE and a BE each, and then machines with a BE alone. The first FE leads. */
-export function cluster(machines: number, more: Partial<ClusterSeen> = {}, fes = 3): ClusterSeen {
+export function cluster(machines: number, more: Partial<ClusterSurvey> = {}, fes = 3): ClusterSurvey {
   const hosts = Array.from({ length: machines }, (_, index) => `10.0.0.${11 + index}`);
   const backends = hosts.map(host => backend(host));
   const frontends = hosts.slice(0, fes).map((host, at) => frontend(host, at === 0 ? { role: 'LEADER' } : {}));

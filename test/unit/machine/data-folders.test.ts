@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { sameSetting } from '#deploy/hand-made/same-setting.ts';
-import { dataFolders } from '#deploy/machine/data-folders.ts';
+import { isEquivalentSetting } from '#deploy/hand-made/same-setting.ts';
+import { handMadeDataFolders } from '#deploy/machine/data-folders.ts';
 
 test.each<[string, 'fe' | 'be', Record<string, string>, Record<string, string>, (string | null)[]]>([
   ['the usual mount', 'fe', {}, { '/opt/starrocks/fe/meta': '/srv/meta' }, ['/srv/meta']],
@@ -14,7 +14,7 @@ test.each<[string, 'fe' | 'be', Record<string, string>, Record<string, string>, 
     ['/mnt/1', '/mnt/2'],
   ],
 ])('%s', (_name, kind, conf, mounts, wanted) => {
-  expect(dataFolders(kind, new Map(Object.entries(conf)), mounts)).toEqual(wanted);
+  expect(handMadeDataFolders(kind, new Map(Object.entries(conf)), mounts)).toEqual(wanted);
 });
 
 const fe = { kind: 'fe' as const, release: '4.1.8', address: '10.1.2.3', backends: 3 };
@@ -41,5 +41,5 @@ test.each([
   ['default_replication_num', undefined, '2', fe, false],
   ['default_replication_num', undefined, '2', { ...fe, backends: 2 }, true],
 ])('%s: %s instead of %s', (key, found, wanted, place, same) => {
-  expect(sameSetting(key, found, wanted, place)).toBe(same);
+  expect(isEquivalentSetting(key, found, wanted, place)).toBe(same);
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { explainFailure } from '#deploy/machine/failure.ts';
+import { operationError } from '#deploy/machine/failure.ts';
 import { Machine } from './machine.ts';
 
 const made = new Machine('dash', { folder: 'opt' });
@@ -74,7 +74,7 @@ const said: readonly (readonly [what: string, text: string, code: string])[] = [
 
 describe('what a machine says when an operation fails', () => {
   it.each(said)('%s', (_what, text, code) => {
-    const { problem } = explainFailure(host, 'activate starrocks-fe', `${text}\n`);
+    const { problem } = operationError(host, 'activate starrocks-fe', `${text}\n`);
     expect(problem).toMatchObject({ code, host: '127.0.0.77', step: 'activate starrocks-fe' });
     expect([problem.message, problem.hint]).toMatchSnapshot();
     // The machine's own words stay, for whoever knows better.
@@ -82,7 +82,7 @@ describe('what a machine says when an operation fails', () => {
   });
 
   it('and that nobody foresaw is told in its last words', () => {
-    const { problem } = explainFailure(
+    const { problem } = operationError(
       host,
       'uploading files',
       'tar: Unexpected EOF in archive\nthe upload cannot be unpacked\n',

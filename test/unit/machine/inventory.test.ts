@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { inventoryCommand, parseInventory } from '#deploy/machine/inventory.ts';
-import type { MachineSeen } from '#deploy/machine/machine-seen.ts';
+import type { MachineInventory } from '#deploy/machine/machine-seen.ts';
 
 const ID = 'ab'.repeat(32);
 
@@ -71,7 +71,7 @@ function program(name: string, script: string): void {
 
 const real = (name: string): string => execFileSync('sh', ['-c', `command -v ${name}`], { encoding: 'utf8' }).trim();
 
-function look(): MachineSeen | null {
+function look(): MachineInventory | null {
   const env = { ...process.env, PATH: `${folder}:${process.env['PATH']}` };
   return parseInventory(
     '127.0.0.1',
@@ -79,7 +79,7 @@ function look(): MachineSeen | null {
   );
 }
 
-const own = (seen: MachineSeen | null) => seen?.nodes.filter(({ home }) => home.startsWith(folder));
+const own = (seen: MachineInventory | null) => seen?.nodes.filter(({ home }) => home.startsWith(folder));
 
 test('an FE in a container is found below the shell that started it, whatever its name', () => {
   docker(start('fe', 'meta_dir = ${STARROCKS_HOME}/meta\nqe_slow_log_ms = 777\n'));

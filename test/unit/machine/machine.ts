@@ -25,7 +25,7 @@ import type {
   FeService,
   ServiceName,
 } from '#compiler/contract/cluster-json.ts';
-import type { Connection, ExecResult } from '#deploy/ssh/connect.ts';
+import type { ExecResult, SshConnection } from '#deploy/ssh/connect.ts';
 import { cluster as usualCluster } from '../plan/worlds.ts';
 import { withoutOthers } from './usual-commands.ts';
 import { uutils, withoutUutils } from './uutils.ts';
@@ -120,7 +120,7 @@ export class Machine {
   }
 
   /** SSH as far as a session needs it. */
-  connection(): Connection {
+  connection(): SshConnection {
     return {
       address: this.host.address,
       open: async command => {

@@ -17,9 +17,9 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { OnMachine } from '#deploy/machine/requests.ts';
-import { openSession, type Session } from '#deploy/machine/session.ts';
-import { counting } from '#deploy/ssh/counters.ts';
+import type { SessionOperation } from '#deploy/machine/requests.ts';
+import { type MachineSession, openMachineSession } from '#deploy/machine/session.ts';
+import { newSshCounters } from '#deploy/ssh/counters.ts';
 import { known } from '#deploy/world/world.ts';
 import { problemOf } from '../problem-of.ts';
 import { BE_DIGEST, cluster, describeOnMachines, HOST_DIGEST, Machine, sha256, shells } from './machine.ts';
@@ -33,7 +33,7 @@ class Moving {
   readonly m: Machine;
   readonly from: string;
   readonly to: string;
-  readonly sessions: Session[] = [];
+  readonly sessions: MachineSession[] = [];
 
   constructor(...given: ConstructorParameters<typeof Machine>) {
     this.m = new Machine(...given);
@@ -51,10 +51,10 @@ class Moving {
     writeFileSync(join(this.from, path), text);
   }
 
-  async session(): Promise<Session> {
-    const session = await openSession(this.m.connection(), this.m.host, {
+  async session(): Promise<MachineSession> {
+    const session = await openMachineSession(this.m.connection(), this.m.host, {
       ...{ cluster, files: this.m.files, owner: { run: '', actor: '', commit: '' }, repository: '', secrets: [] },
-      ...{ counters: counting(), before: { docker: known({ engine: '28', compose: '2' }), images: {} } },
+      ...{ counters: newSshCounters(), before: { docker: known({ engine: '28', compose: '2' }), images: {} } },
     });
     this.sessions.push(session);
     expect(await session.lock()).toMatchObject({ locked: true });
@@ -64,13 +64,13 @@ class Moving {
   get folders() {
     return [{ from: this.from, to: this.to }];
   }
-  get copy(): OnMachine {
+  get copy(): SessionOperation {
     return { kind: 'copyData', host, service, folders: this.folders, tablets: 7, bytes: null };
   }
-  get move(): OnMachine {
+  get move(): SessionOperation {
     return { kind: 'moveData', host, service, expects: old, folders: this.folders };
   }
-  get leave(): OnMachine {
+  get leave(): SessionOperation {
     return { kind: 'leaveData', host, service, copies: [{ path: this.to, aside: `${this.from}.moved` }] };
   }
 
@@ -80,8 +80,8 @@ class Moving {
   }
 }
 
-const activate: OnMachine = { kind: 'activate', host, service, expects: old, digest: BE_DIGEST };
-const stage: OnMachine = { kind: 'stage', host, digest: HOST_DIGEST };
+const activate: SessionOperation = { kind: 'activate', host, service, expects: old, digest: BE_DIGEST };
+const stage: SessionOperation = { kind: 'stage', host, digest: HOST_DIGEST };
 
 const all: Moving[] = [];
 afterEach(async () => {
@@ -193,7 +193,7 @@ describeOnMachines(shells, 'data that moves on a machine with', shell => {
     const session = await one.session();
     for (const operation of [stage, one.copy]) await session.run(operation);
     rmSync(join(one.m.fake, 'box', service), { recursive: true });
-    const refused = await problemOf(session.run({ ...activate, expects: null } as OnMachine));
+    const refused = await problemOf(session.run({ ...activate, expects: null } as SessionOperation));
     expect([refused.code, one.m.changes]).toEqual(['E_DATA_MOVED', []]);
   });
 

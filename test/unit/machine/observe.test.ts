@@ -4,8 +4,8 @@ import { dirname, join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError, type Problem } from '#deploy/error.ts';
-import { NOTHING_SEEN, observeArguments, observeCommand, parseObservation } from '#deploy/machine/observation.ts';
-import { type HostWorld, SWITCHES } from '#deploy/world/world.ts';
+import { NO_CACHED_FACTS, observeArguments, observeCommand, parseObservation } from '#deploy/machine/observation.ts';
+import { type ObservedMachine, UPGRADE_SWITCHES } from '#deploy/world/world.ts';
 import { cluster, describeOnMachines, FE_DIGEST, HOST_DIGEST, Machine, sha256, shells } from './machine.ts';
 
 const machines: Machine[] = [];
@@ -21,7 +21,7 @@ function machine(...given: ConstructorParameters<typeof Machine>): Machine {
   return made;
 }
 
-async function look(m: Machine, host: CompiledHost = m.host, before = ''): Promise<HostWorld> {
+async function look(m: Machine, host: CompiledHost = m.host, before = ''): Promise<ObservedMachine> {
   const asked = Date.now();
   return parseObservation(host, cluster, await m.exec(before + observeCommand(host)), asked);
 }
@@ -68,7 +68,7 @@ function wanting(m: Machine, query_port: number, address = m.host.address): Comp
 }
 
 /** Listeners on one port: other tests of this machine hold others. */
-const on = (port: number, { listeners }: HostWorld) => listeners.filter(one => one.port === port);
+const on = (port: number, { listeners }: ObservedMachine) => listeners.filter(one => one.port === port);
 
 const id = sha256('container');
 const inspected = (pid: number, labels: Readonly<Record<string, string>>) => [
@@ -176,7 +176,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     write(m, 'data/fe/meta/image/VERSION', '#x\nclusterId=12345\ntoken=t\n');
     write(m, 'data/fe/meta/bdb/00000000.jdb', 'x');
     for (const image of ['image.9', 'image.112', 'image.ckpt']) write(m, `data/fe/meta/image/${image}`, 'x');
-    write(m, 'state/fe/switches', `${SWITCHES.map(key => `${key} 7\n`).join('')}unhealthy 4\n`);
+    write(m, 'state/fe/switches', `${UPGRADE_SWITCHES.map(key => `${key} 7\n`).join('')}unhealthy 4\n`);
     write(m, 'data/fe/state/member', '12345\n');
     write(m, 'data/fe/state/peers', '10.0.0.2\n10.0.0.3\n');
     write(m, 'state/fe/peers', '10.0.0.3\nno machine\n');
@@ -201,7 +201,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
       role: 'FOLLOWER',
       state: {
         ...{ member: '12345', joining: true, founding: false, refused: true, peers: ['10.0.0.2', '10.0.0.3'] },
-        switches: Object.fromEntries(SWITCHES.map(key => [key, '7'])),
+        switches: Object.fromEntries(UPGRADE_SWITCHES.map(key => [key, '7'])),
         unhealthy: 4,
       },
     });
@@ -371,7 +371,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
   it('looks for metadata where an FE would keep it, also on a machine without one', () => {
     const { host } = machine(shell);
     const asked = (more: Partial<typeof host>) =>
-      observeArguments({ ...host, fe: null, ...more }, NOTHING_SEEN).slice(2, 5);
+      observeArguments({ ...host, fe: null, ...more }, NO_CACHED_FACTS).slice(2, 5);
     expect(asked({})).toEqual(['data/fe/meta', 'state/fe', 'data/fe/state'].map(path => `${host.deploy_dir}/${path}`));
     expect(asked({ fe_meta: '/data/meta' })).toEqual(['/data/meta', `${host.deploy_dir}/state/fe`, '/data/meta.state']);
   });

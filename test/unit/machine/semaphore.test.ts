@@ -1,8 +1,8 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { Machines } from '#deploy/run/fleet.ts';
+import { ClusterMachines } from '#deploy/run/fleet.ts';
 import { Semaphore } from '#deploy/semaphore.ts';
-import { counting } from '#deploy/ssh/counters.ts';
+import { newSshCounters } from '#deploy/ssh/counters.ts';
 import { cluster } from '../plan/worlds.ts';
 import { tcpServer } from '../ssh/sshd.ts';
 
@@ -51,13 +51,13 @@ describe('machines', () => {
     });
     const dozen = cluster(Array.from({ length: 12 }, () => ({})));
     const hosts = dozen.hosts.map(host => ({ ...host, ssh: { ...host.ssh, host: '127.0.0.1', port: silent.port } }));
-    const machines = new Machines({
+    const machines = new ClusterMachines({
       desired: { cluster: { ...dozen, hosts, timeouts: { ...dozen.timeouts, ssh: 0.2 } }, files: new Map() },
       provenance: { repository: '', commit: '', run: '', actor: '' },
       connection: {
         credentials: { privateKey, passphrase: null },
         knownHosts: [],
-        counters: counting(),
+        counters: newSshCounters(),
         signal: new AbortController().signal,
       },
       password: null,

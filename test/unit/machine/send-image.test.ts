@@ -5,7 +5,7 @@ import { delimiter, join } from 'node:path';
 import { Duplex } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { ImageSender } from '#deploy/machine/send-image.ts';
-import type { Connection } from '#deploy/ssh/connect.ts';
+import type { SshConnection } from '#deploy/ssh/connect.ts';
 
 /**
  * A docker whose images are files with a line for each platform. Without `several`, it keeps one platform of each name, as
@@ -70,7 +70,7 @@ const told = (where: 'here' | 'there'): string[] =>
 const NAME = 'starrocks_fe-ubuntu:4.1.8';
 
 /** A machine whose commands run in this one. */
-const connectionTo = (place: Place): Connection => ({
+const connectionTo = (place: Place): SshConnection => ({
   address: place === 'there' ? '10.0.0.1' : '10.0.0.2',
   exec: command =>
     new Promise(resolve => {

@@ -19,30 +19,30 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { DeployError } from '#deploy/error.ts';
 import historyScript from '#deploy/machine/history.sh';
 import { parseHistory } from '#deploy/machine/history.ts';
-import { observeCommand, parseObservation, type SeenBefore } from '#deploy/machine/observation.ts';
-import type { OnMachine } from '#deploy/machine/requests.ts';
-import { openSession, SCRIPT, type Session } from '#deploy/machine/session.ts';
+import { type CachedMachineFacts, observeCommand, parseObservation } from '#deploy/machine/observation.ts';
+import type { SessionOperation } from '#deploy/machine/requests.ts';
+import { type MachineSession, openMachineSession, SESSION_SCRIPT } from '#deploy/machine/session.ts';
 import unlockScript from '#deploy/run/unlock.sh';
-import type { Connection } from '#deploy/ssh/connect.ts';
-import { counting } from '#deploy/ssh/counters.ts';
-import { quote } from '#deploy/ssh/quote.ts';
-import { known, SWITCHES, type Switches, unknown } from '#deploy/world/world.ts';
+import type { SshConnection } from '#deploy/ssh/connect.ts';
+import { newSshCounters } from '#deploy/ssh/counters.ts';
+import { shellQuote } from '#deploy/ssh/quote.ts';
+import { known, UPGRADE_SWITCHES, type UpgradeSwitches, unknown } from '#deploy/world/world.ts';
 import { problemOf } from '../problem-of.ts';
 import { hostileTexts } from '../review/hostile.ts';
 import { BE_DIGEST, cluster, describeOnMachines, FE_DIGEST, HOST_DIGEST, Machine, sha256, shells } from './machine.ts';
 
-const seenBefore: SeenBefore = { docker: known({ engine: '28.5.2', compose: '2.40.0' }), images: {} };
+const seenBefore: CachedMachineFacts = { docker: known({ engine: '28.5.2', compose: '2.40.0' }), images: {} };
 
 /** What a run that no test asks about brings along. */
 const nobodys = (files: Machine['files']) => ({
   ...{ cluster, files, owner: { run: '', actor: '', commit: '' }, repository: '', secrets: [] },
-  ...{ counters: counting(), before: seenBefore },
+  ...{ counters: newSshCounters(), before: seenBefore },
 });
 
 const hostile = `it's "$(touch pwned)" \`id\` -n é 漢 \\ * 
 new line`;
 
-type OnHost = OnMachine;
+type OnHost = SessionOperation;
 const at = '127.0.0.77';
 const stage: OnHost = { kind: 'stage', host: at, digest: HOST_DIGEST };
 const activate = (service: 'starrocks-fe' | 'starrocks-be', expects: string | null = null): OnHost => ({
@@ -54,7 +54,7 @@ const activate = (service: 'starrocks-fe' | 'starrocks-be', expects: string | nu
 });
 
 const machines: Machine[] = [];
-const sessions: Session[] = [];
+const sessions: MachineSession[] = [];
 afterEach(async () => {
   await Promise.all(sessions.splice(0).map(session => session.close()));
   for (const machine of machines.splice(0)) machine.remove();
@@ -68,16 +68,16 @@ function machine(...given: ConstructorParameters<typeof Machine>): Machine {
 
 async function session(
   on: Machine,
-  more: { run?: string; silenceSeconds?: number; before?: SeenBefore } = {},
+  more: { run?: string; silenceSeconds?: number; before?: CachedMachineFacts } = {},
   host = on.host,
-): Promise<Session> {
-  const opened = await openSession(on.connection(), host, {
+): Promise<MachineSession> {
+  const opened = await openMachineSession(on.connection(), host, {
     cluster,
     files: on.files,
     owner: { run: more.run ?? 'run 1', actor: 'me', commit: 'abc' },
     repository: 'us/here',
     secrets: ['hunter22'],
-    counters: counting(),
+    counters: newSshCounters(),
     before: more.before ?? seenBefore,
     ...(more.silenceSeconds === undefined ? {} : { silenceSeconds: more.silenceSeconds }),
   });
@@ -85,7 +85,7 @@ async function session(
   return opened;
 }
 
-async function locked(on: Machine, host = on.host): Promise<Session> {
+async function locked(on: Machine, host = on.host): Promise<MachineSession> {
   const opened = await session(on, {}, host);
   expect(await opened.lock()).toMatchObject({ locked: true });
   return opened;
@@ -115,7 +115,7 @@ function tardy(on: Machine, after: Readonly<Record<string, string>>) {
         look();
       },
     });
-  const open: Connection['open'] = async command => {
+  const open: SshConnection['open'] = async command => {
     const { stream, stderr } = await on.connection().open(command);
     const [asking, answering] = [up(), down()];
     asking.pipe(stream).pipe(answering);
@@ -558,7 +558,9 @@ describeOnMachines(shells, 'a session in', shell => {
   it('writes down how the switches were, and forgets them', async () => {
     const m = machine(shell);
     const s = await locked(m);
-    const switches = Object.fromEntries(SWITCHES.map((key, at) => [key, at < 2 ? '500' : 'false'])) as Switches;
+    const switches = Object.fromEntries(
+      UPGRADE_SWITCHES.map((key, at) => [key, at < 2 ? '500' : 'false']),
+    ) as UpgradeSwitches;
     await s.run({ kind: 'writeSwitches', host: at, switches, unhealthy: 3, reads_newer: true });
     expect(m.read('state/fe/switches')).toBe(
       'tablet_sched_max_scheduling_tablets 500\ntablet_sched_max_balancing_tablets 500\n' +
@@ -795,8 +797,8 @@ describeOnMachines(shells, 'a session in', shell => {
   it('writes the secrets of a service for its next start, where only this user can read them', async () => {
     const m = machine(shell);
     const withSecrets = { ...m.host, be: m.host.be.map(be => ({ ...be, secrets: { SECRET_A: 'A', SECRET_B: 'B' } })) };
-    const opened = async (A: string): Promise<Session> => {
-      const s = await openSession(m.connection(), withSecrets, {
+    const opened = async (A: string): Promise<MachineSession> => {
+      const s = await openMachineSession(m.connection(), withSecrets, {
         ...nobodys(m.files),
         service_secrets: { A, B: hostile.replace('\n', '') },
       });
@@ -1041,7 +1043,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
   it('logs in to the registry for one pull, and keeps no password', async () => {
     const m = machine(shell);
     const registry_login = { registry: 'mirror:5000', user: 'ci', password_env: 'TOKEN' };
-    const opened = await openSession(m.connection(), m.host, {
+    const opened = await openMachineSession(m.connection(), m.host, {
       ...{ ...nobodys(m.files), cluster: { ...cluster, registry_login }, service_secrets: { TOKEN: 'hunter22' } },
     });
     sessions.push(opened);
@@ -1128,7 +1130,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     it('is looked at by a script that says whether its holder lives', async () => {
       const m = machine(shell);
       const look = async () => {
-        const { stdout } = await m.exec(`sh -c ${quote(unlockScript)} sh ${quote(m.deploy)} look`);
+        const { stdout } = await m.exec(`sh -c ${shellQuote(unlockScript)} sh ${shellQuote(m.deploy)} look`);
         return stdout.split('\n').slice(2, -1);
       };
       expect(await look()).toEqual(['state free']);
@@ -1155,15 +1157,15 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
       const m = machine(shell);
       const { connection, sent } = tardy(m, {});
       const commands: string[] = [];
-      const open: Connection['open'] = command => {
+      const open: SshConnection['open'] = command => {
         commands.push(command);
         return connection.open(command);
       };
-      const s = await openSession({ ...connection, open }, m.host, nobodys(m.files));
+      const s = await openMachineSession({ ...connection, open }, m.host, nobodys(m.files));
       vi.advanceTimersByTime(60_000);
       await s.close();
       expect(sent()).toEqual([...Array.from({ length: 6 }, () => 'ping'), 'release']);
-      expect(commands).toEqual([expect.stringContaining(` ${quote(m.deploy)} '60' `)]);
+      expect(commands).toEqual([expect.stringContaining(` ${shellQuote(m.deploy)} '60' `)]);
     } finally {
       vi.useRealTimers();
     }
@@ -1193,7 +1195,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     const s = await locked(m);
     const record = JSON.stringify({ why: hostileTexts });
     await s.record(`${record}\n`);
-    const { stdout } = await m.exec(`sh -c ${quote(historyScript)} sh ${quote(m.deploy)}`);
+    const { stdout } = await m.exec(`sh -c ${shellQuote(historyScript)} sh ${shellQuote(m.deploy)}`);
     expect(parseHistory(stdout)).toEqual([`${record}\n`]);
   });
 
@@ -1218,7 +1220,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     const block = (...words: string[]) => words.map(word => `${word}\n`).join('');
     const request = (op: string, block = '') => `${`${op} ${block.length} 0\n${block}`.padEnd(2047)}.`;
     const raw = (m: Machine) => {
-      const child = spawn(join(m.root, 'bin/sh'), ['-c', SCRIPT, 'sh', 'N', m.deploy, '5', 'echo', '/'], {
+      const child = spawn(join(m.root, 'bin/sh'), ['-c', SESSION_SCRIPT, 'sh', 'N', m.deploy, '5', 'echo', '/'], {
         env: { PATH: `${join(m.root, 'bin')}:${process.env['PATH']}`, FAKE: m.fake },
       });
       let said = '';
@@ -1286,9 +1288,9 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
   it('waits for no answer before it looks at what it did, nor before it ends with its record', async () => {
     const m = machine(shell);
     const { connection, sent } = tardy(m, { stage: 'observe', record: 'release' });
-    const s = await openSession(connection, m.host, nobodys(m.files));
+    const s = await openMachineSession(connection, m.host, nobodys(m.files));
     expect(await s.lock()).toMatchObject({ locked: true });
-    expect((await s.runAndLook(stage))?.staged).toEqual([HOST_DIGEST]);
+    expect((await s.runAndObserve(stage))?.staged).toEqual([HOST_DIGEST]);
     await s.record('{"format":1}\n');
     await s.close();
     expect(sent()).toEqual(['lock', 'stage', 'observe', 'record', 'release']);
@@ -1325,7 +1327,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
       ...m.connection(),
       open: (command: string) => open(`TMPDIR=/nowhere; export TMPDIR; ${command}`),
     };
-    const opening = openSession(connection, m.host, nobodys(m.files));
+    const opening = openMachineSession(connection, m.host, nobodys(m.files));
     expect((await problemOf(opening)).code).toBe('E_TMP');
   });
 });
@@ -1340,7 +1342,7 @@ describe('a session on a machine that does not answer', () => {
   it('is given up after the limit of one look, and the machine is named', async () => {
     const { m, connection } = hung();
     const quick = { ...cluster, timeouts: { ...cluster.timeouts, query: 0.2 } };
-    const opening = openSession(connection, m.host, { ...nobodys(m.files), cluster: quick });
+    const opening = openMachineSession(connection, m.host, { ...nobodys(m.files), cluster: quick });
     expect(await problemOf(opening)).toMatchObject({ code: 'E_SSH_TIMEOUT', host: at });
   });
 
@@ -1375,7 +1377,7 @@ describe('a session on a machine that does not answer', () => {
     const m = machine('dash');
     const { open } = m.connection();
     const connection = { ...m.connection(), open: (_: string) => open('echo "no shell for you" >&2; exit 1') };
-    const lost = await problemOf(openSession(connection, m.host, nobodys(m.files)));
+    const lost = await problemOf(openMachineSession(connection, m.host, nobodys(m.files)));
     expect(lost).toMatchObject({ code: 'E_CONNECTION_LOST', host: at, detail: ['no shell for you'] });
   });
 });

@@ -2,9 +2,9 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import { parseObservation } from '#deploy/machine/observation.ts';
-import type { OnMachine } from '#deploy/machine/requests.ts';
-import { openSession, type Session } from '#deploy/machine/session.ts';
-import { counting } from '#deploy/ssh/counters.ts';
+import type { SessionOperation } from '#deploy/machine/requests.ts';
+import { type MachineSession, openMachineSession } from '#deploy/machine/session.ts';
+import { newSshCounters } from '#deploy/ssh/counters.ts';
 import { known } from '#deploy/world/world.ts';
 import { problemOf } from '../problem-of.ts';
 import { cluster, describeOnMachines, FE_DIGEST, HOST_DIGEST, Machine, sha256, shells } from './machine.ts';
@@ -14,7 +14,7 @@ const LABEL = sha256('label');
 const STARTED = '2026-12-24T08:00:00.123456789Z';
 const CONF = 'conf/fe/fe.conf';
 
-const open: { machine: Machine; session: Session }[] = [];
+const open: { machine: Machine; session: MachineSession }[] = [];
 afterEach(async () => {
   for (const { machine, session } of open.splice(0)) {
     await session.close();
@@ -30,15 +30,15 @@ describeOnMachines(shells, 'a machine whose FE has taken over settings, in', she
     mkdirSync(dirname(join(machine.deploy, CONF)), { recursive: true });
     writeFileSync(join(machine.deploy, CONF), 'http_port = 1\n');
     const { host } = machine;
-    const session = await openSession(machine.connection(), host, {
+    const session = await openMachineSession(machine.connection(), host, {
       ...{ cluster, files: machine.files, owner: { run: '', actor: '', commit: '' }, repository: '', secrets: [] },
-      ...{ counters: counting(), before: { docker: known({ engine: '28.5.2', compose: '2.40.0' }), images: {} } },
+      ...{ counters: newSshCounters(), before: { docker: known({ engine: '28.5.2', compose: '2.40.0' }), images: {} } },
     });
     open.push({ machine, session });
     await session.lock();
     await session.run({ kind: 'stage', host: host.address, digest: HOST_DIGEST });
     const seen = { host: host.address, service: 'starrocks-fe' } as const;
-    const settle: OnMachine = {
+    const settle: SessionOperation = {
       ...{ kind: 'settle', ...seen, expects: LABEL, digest: FE_DIGEST },
       ...{ started_at: STARTED, path: CONF },
     };

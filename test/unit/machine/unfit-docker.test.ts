@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { unfitDocker } from '#deploy/machine/unfit-docker.ts';
+import { whyDockerIsUnfit } from '#deploy/machine/unfit-docker.ts';
 import { cluster } from '../plan/worlds.ts';
 
 const [host] = cluster([{}]).hosts;
@@ -15,8 +15,8 @@ const snap = {
 
 describe('Docker from Ubuntu’s snap', () => {
   it('is fit where it can see every folder', () => {
-    expect(unfitDocker(at('/home/starrocks'), snap)).toBeNull();
-    expect(unfitDocker(at('/opt/starrocks-ha'), snap)?.reason).toContain('cannot see /opt/starrocks-ha');
+    expect(whyDockerIsUnfit(at('/home/starrocks'), snap)).toBeNull();
+    expect(whyDockerIsUnfit(at('/opt/starrocks-ha'), snap)?.reason).toContain('cannot see /opt/starrocks-ha');
   });
 
   it('is unfit if the data alone is elsewhere', () => {
@@ -25,7 +25,7 @@ describe('Docker from Ubuntu’s snap', () => {
       ...one,
       folders: one.folders.map(folder => (folder.use === 'storage' ? { ...folder, host: '/data1/be' } : folder)),
     }));
-    expect(unfitDocker({ ...moved, be }, snap)?.reason).toContain('cannot see /data1/be');
+    expect(whyDockerIsUnfit({ ...moved, be }, snap)?.reason).toContain('cannot see /data1/be');
   });
 });
 
@@ -33,10 +33,10 @@ it('Docker that is like most others is fit, and so is one that says nothing', ()
   const info =
     '/var/lib/docker\nname db-1\nsystem Ubuntu 24.04.3 LTS\n["name=apparmor","name=seccomp,profile=builtin","name=cgroupns"]';
   expect(
-    unfitDocker(host, { info, hostname: 'db-1', endpoint: 'unix:///var/run/docker.sock', proven: false }),
+    whyDockerIsUnfit(host, { info, hostname: 'db-1', endpoint: 'unix:///var/run/docker.sock', proven: false }),
   ).toBeNull();
   expect(
-    unfitDocker(host, { info: '', hostname: 'db-1', endpoint: 'unix:///var/run/docker.sock', proven: false }),
+    whyDockerIsUnfit(host, { info: '', hostname: 'db-1', endpoint: 'unix:///var/run/docker.sock', proven: false }),
   ).toBeNull();
 });
 
@@ -46,5 +46,5 @@ it.each([
   ['unix:///var/run/docker.sock', 'name-before-a-change', undefined],
 ])('Docker at %s, which calls its machine %s', (endpoint, name, reason) => {
   const info = `/var/lib/docker\nname ${name}\nsystem Debian\n[]`;
-  expect(unfitDocker(host, { info, hostname: 'db-1', endpoint, proven: true })?.reason).toBe(reason);
+  expect(whyDockerIsUnfit(host, { info, hostname: 'db-1', endpoint, proven: true })?.reason).toBe(reason);
 });

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { machinesOfOthers } from '#deploy/conditions/access.ts';
-import { diagnose } from '#deploy/diagnose/diagnose.ts';
+import { otherClusterProblems } from '#deploy/conditions/access.ts';
+import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { verify } from '#deploy/verify/verify.ts';
-import { convergeAll } from '#deploy/world/situation.ts';
+import { verifyCluster } from '#deploy/verify/verify.ts';
+import { FULL_DEPLOY } from '#deploy/world/situation.ts';
 import { type BackendRow, type FrontendRow, known, type World } from '#deploy/world/world.ts';
 import { recipe } from '../../worlds/recipe.ts';
 import { triple } from '../../worlds/triple.ts';
@@ -55,11 +55,13 @@ it('no advice takes out a node that is alive, unless a person has taken it out o
   const property = fc.property(recipe, surprise, (one, what) => {
     const { desired, truth } = triple(one);
     const world = surprised(truth.world, what);
-    const { problems } = makePlan(desired, world, convergeAll);
+    const { problems } = makePlan(desired, world, FULL_DEPLOY);
     const texts = [
       ...problems.map(({ message, hint }) => `${message} ${hint}`),
-      ...verify(desired, null, world, new Set()).map(({ node, found, hint }) => `${node} ${found} ${hint}`),
-      ...diagnose(desired, world, new Map()).map(({ node, seen, cause, todo }) => `${node} ${seen} ${cause} ${todo}`),
+      ...verifyCluster(desired, null, world, new Set()).map(({ node, found, hint }) => `${node} ${found} ${hint}`),
+      ...diagnoseCluster(desired, world, new Map()).map(
+        ({ node, seen, cause, todo }) => `${node} ${seen} ${cause} ${todo}`,
+      ),
     ];
     const leaves = new Set(world.leaving.map(host => host.address));
     const alive = rowsOf(world).filter(row => row.alive && !leaves.has(row.host));
@@ -70,7 +72,7 @@ it('no advice takes out a node that is alive, unless a person has taken it out o
       expect(hit === undefined ? null : text).toBeNull();
     }
     // Of a machine of another cluster, nothing else is said, and nothing of its neighbours.
-    const others = machinesOfOthers(desired, world);
+    const others = otherClusterProblems(desired, world);
     if (others.length > 0) expect([...new Set(problems.map(({ code }) => code))]).toEqual(['E_OTHER_CLUSTER']);
   });
   fc.assert(property, { numRuns: 1500 });

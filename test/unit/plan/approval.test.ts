@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { approvalOf, beyond } from '#deploy/plan/approval.ts';
-import { impacts } from '#deploy/plan/impact.ts';
+import { approvalOf, unapprovedSteps } from '#deploy/plan/approval.ts';
+import { waveImpacts } from '#deploy/plan/impact.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
 import { stepTitle } from '#deploy/world/step.ts';
 import type { World } from '#deploy/world/world.ts';
@@ -26,23 +26,23 @@ describe('what was approved', () => {
 
   it('covers any part of it: another run has done the rest', () => {
     const [, ...rest] = plannedSteps(changed, deployed(before)).filter(step => step.action === 'restart');
-    expect(beyond(approval, changed, rest)).toEqual([]);
+    expect(unapprovedSteps(approval, changed, rest)).toEqual([]);
   });
 
   it('covers a start where a restart was approved: the node has died meanwhile', () => {
     const steps = plannedSteps(changed, stopped(deployed(before), '10.0.0.1', 'starrocks-be'));
     expect(steps.map(stepTitle)).toContain('start starrocks-be on 10.0.0.1');
-    expect(beyond(approval, changed, steps)).toEqual([]);
+    expect(unapprovedSteps(approval, changed, steps)).toEqual([]);
   });
 
   it('does not cover another service, another digest, or another machine', () => {
     const more = cluster([{ be_conf: 'newer', fe_conf: 'x' }, { be_conf: 'new' }, {}]);
-    expect(beyond(approval, more, plannedSteps(more, deployed(before))).map(stepTitle)).toEqual([
+    expect(unapprovedSteps(approval, more, plannedSteps(more, deployed(before))).map(stepTitle)).toEqual([
       'restart starrocks-be on 10.0.0.1',
       'restart starrocks-fe on 10.0.0.1',
     ]);
     const stranger = stopped(deployed(before), '10.0.0.3', 'starrocks-be');
-    expect(beyond(approval, changed, plannedSteps(changed, stranger)).map(stepTitle)).toEqual([
+    expect(unapprovedSteps(approval, changed, plannedSteps(changed, stranger)).map(stepTitle)).toEqual([
       'start starrocks-be on 10.0.0.3',
     ]);
   });
@@ -77,9 +77,9 @@ describe('what was approved', () => {
     expect(outages.length).toBe(1);
     const shown = approvalOf(desired, planOf(desired, deployed(was)));
     const quiet = steps.map(step => ({ ...step, outage: null }));
-    expect([beyond(shown, desired, steps), beyond(shown, desired, quiet)]).toEqual([[], []]);
+    expect([unapprovedSteps(shown, desired, steps), unapprovedSteps(shown, desired, quiet)]).toEqual([[], []]);
     const unseen = approvalOf(desired, { digest: '', waves: [{ steps: quiet }] });
-    expect(beyond(unseen, desired, steps).map(step => step.outage)).toEqual(outages);
+    expect(unapprovedSteps(unseen, desired, steps).map(step => step.outage)).toEqual(outages);
   });
 
   it('has another tree for another generated/, and the same digest for the same plan', () => {
@@ -93,7 +93,7 @@ describe('what a wave takes away', () => {
   it('counts followers and replicas while each node is down', () => {
     const desired = cluster([{ fe_conf: 'x' }, { be_conf: 'y' }, {}]);
     const plan = planOf(desired, deployed(before));
-    const told = impacts(desired, plan);
+    const told = waveImpacts(desired, plan);
     expect(plan.waves.map((wave, at) => [wave.title, told[at]])).toEqual([
       [
         'upload the files and pull the images',
@@ -131,6 +131,6 @@ describe('what a wave takes away', () => {
   it('takes nothing away by adding a machine', () => {
     const grown = cluster([{}, {}, {}, {}]);
     const world = meets(grown, deployed(before));
-    expect(impacts(grown, planOf(grown, world)).flatMap(impact => impact.down)).toEqual([]);
+    expect(waveImpacts(grown, planOf(grown, world)).flatMap(impact => impact.down)).toEqual([]);
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { up, view } from '#deploy/world/situation.ts';
+import { buildView, isNodeUp } from '#deploy/world/situation.ts';
 import { cluster, deployed, everything, withMachine, withRows } from './worlds.ts';
 
 const desired = cluster([{}, {}, { fe: null }]);
@@ -28,10 +28,10 @@ function back({ start, heard, container, ahead }: Restart): boolean {
     started: { '10.0.0.3/starrocks-be': { start_time: '2026-12-17 12:00:00' } },
     unhealthy_before: null,
   };
-  const node = view({ desired, world: now, request: everything, memory }).backends.find(
+  const node = buildView({ desired, world: now, request: everything, memory }).backends.find(
     one => one.host.address === '10.0.0.3',
   );
-  return node !== undefined && up(node, memory);
+  return node !== undefined && isNodeUp(node, memory);
 }
 
 describe('a BE that this run restarted', () => {

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { newBackend } from '#deploy/world/fresh-world.ts';
-import { holds } from '#deploy/world/gates.ts';
-import { firstMemory, view } from '#deploy/world/situation.ts';
+import { newBackendRow } from '#deploy/world/fresh-world.ts';
+import { whyGateFails } from '#deploy/world/gates.ts';
+import { buildView, initialRunMemory } from '#deploy/world/situation.ts';
 import type { World } from '#deploy/world/world.ts';
 import {
   becomes,
@@ -59,8 +59,9 @@ it('restarts a third of the compute nodes at a time', () => {
 it('restarts no compute node while too many others are away', () => {
   const desired = cluster(lake(['a', 'a']));
   const world = stopped(deployed(desired), '10.0.0.5', 'starrocks-cn');
-  const v = view({ desired, world, request: everything, memory: firstMemory(world) });
-  const without = (host: number) => holds({ kind: 'compute-without', nodes: [`10.0.0.${host}/starrocks-cn`] }, v);
+  const v = buildView({ desired, world, request: everything, memory: initialRunMemory(world) });
+  const without = (host: number) =>
+    whyGateFails({ kind: 'compute-without', nodes: [`10.0.0.${host}/starrocks-cn`] }, v);
   expect(without(4)).toContain('2 of 2 compute nodes would be down');
   expect(without(5)).toBeNull();
 });
@@ -107,7 +108,7 @@ it('upgrades compute nodes with the BEs, before the FEs', () => {
 });
 
 it('refuses a compute node that nobody declared, by its name', () => {
-  const strange = newBackend('10.0.0.8', 9050, 'cn');
+  const strange = newBackendRow('10.0.0.8', 9050, 'cn');
   const world = withRows(deployed(cluster(lake([]))), rows => ({ ...rows, backends: [...rows.backends, strange] }));
   const { waves, problems } = makePlan(cluster([{}, {}, { be_conf: 'x' }]), world, everything);
   expect([waves, problems.map(({ code, message }) => [code, message.includes('10.0.0.8:9050')])]).toEqual([

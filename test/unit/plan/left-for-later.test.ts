@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { next } from '#deploy/plan/next.ts';
-import { makePlan, unfold } from '#deploy/plan/plan.ts';
-import { UNTOUCHED, view } from '#deploy/world/situation.ts';
+import { decideNext } from '#deploy/plan/next.ts';
+import { makePlan, simulateRun } from '#deploy/plan/plan.ts';
+import { buildView, EMPTY_RUN_MEMORY } from '#deploy/world/situation.ts';
 import { unknown, type World } from '#deploy/world/world.ts';
 import {
   becomes,
@@ -35,7 +35,7 @@ describe('where each restart of a BE is an outage, because tablets have two repl
       ['refresh files on 10.0.0.1', 'refresh files on 10.0.0.2'],
       later('E_OUTAGE', 1, 2),
     ]);
-    const { end, waiting } = unfold(desired, world, everything);
+    const { end, waiting } = simulateRun(desired, world, everything);
     expect(waiting[0]).toMatchSnapshot({ code: 'E_OUTAGE', host: '10.0.0.1', step: 'plan' });
     // Docker may start the old container again, which must find its own files.
     expect(machineOf(end, '10.0.0.1').files).toMatchObject({ 'app.env': 'app-y', 'starrocks-be.env': 'be-0-' });
@@ -58,7 +58,7 @@ describe('where each restart of a BE is an outage, because tablets have two repl
 
   it('a BE that leaves is drained, and the run ends with both', () => {
     const four = cluster([{}, {}, {}, {}], two);
-    const { waves, waiting, draining } = unfold(desired, becomes(desired, four), everything);
+    const { waves, waiting, draining } = simulateRun(desired, becomes(desired, four), everything);
     expect(waves.flatMap(wave => wave.steps.map(step => step.action))).toContain('drain');
     expect([draining, waiting.map(one => one.code)]).toEqual([true, ['E_OUTAGE', 'E_OUTAGE', 'E_OUTAGE']]);
   });
@@ -88,7 +88,7 @@ describe('a release change with a restart that has to wait', () => {
       ['start starrocks-be on 10.0.0.3'],
       later('E_OUTAGE', 1, 2, 3, 1, 2, 3),
     ]);
-    const { end } = unfold(desired, down, everything);
+    const { end } = simulateRun(desired, down, everything);
     const { frontends, backends } = rowsOf(end);
     expect(new Set([...frontends, ...backends].map(row => row.version))).toEqual(new Set(['3.3.18']));
     expect(machineOf(end, '10.0.0.3').files).toEqual(machineOf(before, '10.0.0.3').files);
@@ -135,8 +135,13 @@ describe('a machine with a problem of its own', () => {
     const desired = cluster([{}, {}, {}]);
     const world = withoutRoom(deployed(desired), '10.0.0.2');
     const decision = (met: World) =>
-      next(
-        view({ desired, world: { ...met, cluster: unknown('no FE leads') }, request: everything, memory: UNTOUCHED }),
+      decideNext(
+        buildView({
+          desired,
+          world: { ...met, cluster: unknown('no FE leads') },
+          request: everything,
+          memory: EMPTY_RUN_MEMORY,
+        }),
       );
     expect(decision(world)).toMatchObject({ kind: 'wait', reason: 'a leader answers' });
     // Two of three have to be started, and one of them is on that machine.

@@ -1,13 +1,13 @@
 import { afterEach, expect, it } from 'vitest';
-import { CHANGES, type Change } from '#compiler/emit/next-restart.ts';
+import { CONTAINER_CHANGES, type ContainerChange } from '#compiler/emit/next-restart.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
 import { settingsToChange } from '#deploy/repository/settings-to-change.ts';
-import { convergeAll } from '#deploy/world/situation.ts';
+import { FULL_DEPLOY } from '#deploy/world/situation.ts';
 import type { World } from '#deploy/world/world.ts';
 import { Compiled } from '../world/compiled.ts';
 
-const changes = CHANGES as Change[];
-const real = [...CHANGES];
+const changes = CONTAINER_CHANGES as ContainerChange[];
+const real = [...CONTAINER_CHANGES];
 afterEach(() => void changes.splice(0, changes.length, ...real));
 
 const SETTINGS = `defaults:
@@ -18,9 +18,9 @@ const SETTINGS = `defaults:
 
 /** How often a deploy stops each node. */
 function restarts(after: Compiled, world: World): Record<string, number> {
-  const { waves, problems, end } = makePlan(after.desired.cluster, world, convergeAll);
+  const { waves, problems, end } = makePlan(after.desired.cluster, world, FULL_DEPLOY);
   expect(problems).toEqual([]);
-  expect(makePlan(after.desired.cluster, end, convergeAll).waves).toEqual([]);
+  expect(makePlan(after.desired.cluster, end, FULL_DEPLOY).waves).toEqual([]);
   const found: Record<string, number> = {};
   for (const { host, service, operations } of waves.flatMap(({ steps }) => steps)) {
     if (!operations.some(({ kind }) => kind === 'activate' || kind === 'restart')) continue;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { withFe } from '#deploy/world/change-world.ts';
-import { holds } from '#deploy/world/gates.ts';
-import { view } from '#deploy/world/situation.ts';
+import { updateFeData } from '#deploy/world/change-world.ts';
+import { whyGateFails } from '#deploy/world/gates.ts';
+import { buildView } from '#deploy/world/situation.ts';
 import { known, unknown, type World } from '#deploy/world/world.ts';
 import {
   becomes,
@@ -18,7 +18,7 @@ import {
 
 const wiped = (world: World, host: string): World =>
   withMachine(stopped(world, host, 'starrocks-fe'), host, machine =>
-    withFe(machine, fe => ({ ...fe, meta: 'empty', cluster_id: null })),
+    updateFeData(machine, fe => ({ ...fe, meta: 'empty', cluster_id: null })),
   );
 
 /** Its machine does not answer; what the leader says of it is as before. */
@@ -143,8 +143,8 @@ describe('an FE that leaves', () => {
     const was = cluster([{}, {}]);
     const now = cluster([{}, { fe: null }]);
     const world = stopped(becomes(now, was), '10.0.0.2', 'starrocks-fe');
-    const v = view({ desired: now, world, request: everything, memory: { started: {}, unhealthy_before: null } });
-    expect(holds({ kind: 'frontend-gone', node: '10.0.0.2/starrocks-fe' }, v)).toBe(
+    const v = buildView({ desired: now, world, request: everything, memory: { started: {}, unhealthy_before: null } });
+    expect(whyGateFails({ kind: 'frontend-gone', node: '10.0.0.2/starrocks-fe' }, v)).toBe(
       '1 of the other 1 followers are up, but a majority needs 2',
     );
   });

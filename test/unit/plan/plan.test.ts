@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { next } from '#deploy/plan/next.ts';
-import { makePlan, unfold } from '#deploy/plan/plan.ts';
-import { ledBy } from '#deploy/world/change-world.ts';
-import { firstMemory, view } from '#deploy/world/situation.ts';
-import { type Container, type HostWorld, known, unknown, type World } from '#deploy/world/world.ts';
+import { decideNext } from '#deploy/plan/next.ts';
+import { makePlan, simulateRun } from '#deploy/plan/plan.ts';
+import { withNewLeader } from '#deploy/world/change-world.ts';
+import { buildView, initialRunMemory } from '#deploy/world/situation.ts';
+import { type Container, known, type ObservedMachine, unknown, type World } from '#deploy/world/world.ts';
 import {
   addedAgain,
   cluster,
@@ -161,7 +161,7 @@ describe('first bootstrap', () => {
     ]);
   });
 
-  const founding = (desired: ClusterJson, more: Partial<HostWorld>, refused: boolean): World => {
+  const founding = (desired: ClusterJson, more: Partial<ObservedMachine>, refused: boolean): World => {
     const state = { member: null, joining: false, founding: true, refused, peers: [], switches: null };
     return withMachine(emptyWorld(desired), '10.0.0.1', machine => ({
       ...{ ...machine, ...more },
@@ -204,7 +204,7 @@ describe('a deployed cluster', () => {
   });
 
   it('gets BEs restarted in waves of one, then followers one by one, and the live leader last', () => {
-    const elsewhere = ledBy(deployed(cluster(three)), '10.0.0.2');
+    const elsewhere = withNewLeader(deployed(cluster(three)), '10.0.0.2');
     const desired = cluster(three.map(() => ({ fe_conf: 'x', be_conf: 'y' })));
     expect(story(desired, elsewhere)).toEqual([
       prepared(1, 2, 3),
@@ -321,7 +321,7 @@ it('rolls forward what another version of this tool left half done, one node aft
   const older = (world: World, address: string, services: readonly string[]): World =>
     withMachine(world, address, machine => ({
       ...machine,
-      marker: { ...machine.marker, cluster: desired.cluster } as HostWorld['marker'],
+      marker: { ...machine.marker, cluster: desired.cluster } as ObservedMachine['marker'],
       files: { ...machine.files, '.env': 'of the older version' },
       staged: ['of the older version'],
       containers: machine.containers.map(one =>
@@ -369,7 +369,7 @@ describe('what is down', () => {
       ...machine,
       staged: desired.hosts.map(host => host.digest),
     }));
-    expect(next(view({ desired, world: ready, request: everything, memory }))).toEqual({
+    expect(decideNext(buildView({ desired, world: ready, request: everything, memory }))).toEqual({
       kind: 'wait',
       reason: '10.0.0.1/starrocks-be may be restarted',
       hosts: [],
@@ -378,7 +378,9 @@ describe('what is down', () => {
       tablets_left: 4,
     });
     // As many as before this run are nobody's doing.
-    const as = next(view({ desired, world: ready, request: everything, memory: { ...memory, unhealthy_before: 4 } }));
+    const as = decideNext(
+      buildView({ desired, world: ready, request: everything, memory: { ...memory, unhealthy_before: 4 } }),
+    );
     expect(as.kind).toBe('wave');
   });
 
@@ -416,7 +418,7 @@ describe('what is down', () => {
   it('has not lost its metadata where only its container is gone, and takes the new release in its turn', () => {
     const desired = cluster(three, { version: '3.4.10' });
     // As a run leaves it that is killed between the end of the old container and the start of the new one.
-    const world = unfold(desired, meets(desired, deployed(cluster(three))), everything).end;
+    const world = simulateRun(desired, meets(desired, deployed(cluster(three))), everything).end;
     const bare = withMachine(stopped(world, '10.0.0.2', 'starrocks-fe'), '10.0.0.2', machine => ({
       ...machine,
       containers: machine.containers.filter(one => one.service !== 'starrocks-fe'),
@@ -471,7 +473,9 @@ describe('what is down', () => {
       ['other files', other],
     ] as const) {
       const world = uploaded(wanted, joining(deployed(desired), meta, false));
-      const decided = next(view({ desired: wanted, world, request: everything, memory: firstMemory(world) }));
+      const decided = decideNext(
+        buildView({ desired: wanted, world, request: everything, memory: initialRunMemory(world) }),
+      );
       expect([what, decided]).toMatchObject([what, { kind: 'wait', hosts: ['10.0.0.2'], service: 'starrocks-fe' }]);
     }
   });

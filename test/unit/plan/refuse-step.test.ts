@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { refuseStep } from '#deploy/plan/refuse-step.ts';
-import { firstMemory, view } from '#deploy/world/situation.ts';
+import { whyStepMustNotStart } from '#deploy/plan/refuse-step.ts';
+import { buildView, initialRunMemory } from '#deploy/world/situation.ts';
 import type { Step } from '#deploy/world/step.ts';
 import type { World } from '#deploy/world/world.ts';
 import { cluster, deployed, everything, stopped } from './worlds.ts';
@@ -28,9 +28,9 @@ interface Given {
 function refusal(step: Step, { locked = [host], allow_outage = false, world = is => is }: Given) {
   const desired = cluster(three, { allow_outage });
   const seen = world(deployed(desired));
-  const problem = refuseStep(
+  const problem = whyStepMustNotStart(
     step,
-    view({ desired, world: seen, request: everything, memory: firstMemory(seen) }),
+    buildView({ desired, world: seen, request: everything, memory: initialRunMemory(seen) }),
     new Set(locked),
   );
   return problem === null ? null : [problem.code, problem.host, problem.message];

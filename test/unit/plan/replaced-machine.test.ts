@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { next } from '#deploy/plan/next.ts';
-import { firstMemory, view } from '#deploy/world/situation.ts';
+import { decideNext } from '#deploy/plan/next.ts';
+import { buildView, initialRunMemory } from '#deploy/world/situation.ts';
 import { known, type World } from '#deploy/world/world.ts';
 import {
   cluster,
@@ -37,14 +37,14 @@ describe('a new machine at the address of one that died', () => {
   });
 
   it('has all its tablets again before another BE restarts, though they were unhealthy when the run began', () => {
-    const memory = firstMemory(replaced());
+    const memory = initialRunMemory(replaced());
     const copying = uploaded(desired, torn(meets(desired, before)));
     const reason = '10.0.0.1/starrocks-be may be restarted';
-    expect(next(view({ desired, world: copying, request: everything, memory }))).toMatchObject({
+    expect(decideNext(buildView({ desired, world: copying, request: everything, memory }))).toMatchObject({
       kind: 'wait',
       reason,
     });
     const whole = uploaded(desired, meets(desired, before));
-    expect(next(view({ desired, world: whole, request: everything, memory })).kind).toBe('wave');
+    expect(decideNext(buildView({ desired, world: whole, request: everything, memory })).kind).toBe('wave');
   });
 });

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { next } from '#deploy/plan/next.ts';
-import { unfold } from '#deploy/plan/plan.ts';
+import { decideNext } from '#deploy/plan/next.ts';
+import { simulateRun } from '#deploy/plan/plan.ts';
 import { afterWait } from '#deploy/world/after-heartbeats.ts';
 import { afterOperations } from '#deploy/world/operation.ts';
-import { firstMemory, convergeAll as request, view } from '#deploy/world/situation.ts';
+import { buildView, FULL_DEPLOY, initialRunMemory } from '#deploy/world/situation.ts';
 import { unknown, type World } from '#deploy/world/world.ts';
 import { type Recipe, recipe } from '../../worlds/recipe.ts';
 import { triple } from '../../worlds/triple.ts';
@@ -26,13 +26,13 @@ describe('a rollout over BEs', () => {
   it('has the waves that all rules together choose', () => {
     const property = fc.property(rollout, one => {
       const { desired, truth } = triple(one);
-      const memory = firstMemory(truth.world);
+      const memory = initialRunMemory(truth.world);
       let at = truth.world;
-      for (const { title, steps, meets } of unfold(desired, truth.world, request).waves) {
-        let decision = next(view({ desired, world: at, request, memory }));
+      for (const { title, steps, meets } of simulateRun(desired, truth.world, FULL_DEPLOY).waves) {
+        let decision = decideNext(buildView({ desired, world: at, request: FULL_DEPLOY, memory }));
         while (decision.kind === 'wait') {
           at = afterWait(desired, at);
-          decision = next(view({ desired, world: at, request, memory }));
+          decision = decideNext(buildView({ desired, world: at, request: FULL_DEPLOY, memory }));
         }
         expect(decision).toMatchObject({ title, steps });
         expect(meets).toEqual(at);

@@ -1,16 +1,16 @@
 import type { BeService, ClusterJson, CompiledHost, FeService, ToolService } from '#compiler/contract/cluster-json.ts';
-import { makePlan, unfold } from '#deploy/plan/plan.ts';
+import { makePlan, simulateRun } from '#deploy/plan/plan.ts';
 import { afterHeartbeats } from '#deploy/world/after-heartbeats.ts';
 import { freshMachine, freshWorld } from '#deploy/world/fresh-world.ts';
-import { leavingBetween } from '#deploy/world/leaving-between.ts';
-import { convergeAll } from '#deploy/world/situation.ts';
-import type { Statement } from '#deploy/world/sql-operations.ts';
+import { removedServicesByHost } from '#deploy/world/leaving-between.ts';
+import { FULL_DEPLOY } from '#deploy/world/situation.ts';
+import type { SqlStatement } from '#deploy/world/sql-operations.ts';
 import type { Step } from '#deploy/world/step.ts';
 import { stepTitle } from '#deploy/world/step.ts';
-import type { BackendRow, ClusterRows, Container, FrontendRow, HostWorld, World } from '#deploy/world/world.ts';
+import type { BackendRow, ClusterRows, Container, FrontendRow, ObservedMachine, World } from '#deploy/world/world.ts';
 import { known } from '#deploy/world/world.ts';
 
-export const everything = convergeAll;
+export const everything = FULL_DEPLOY;
 
 const ports = { http_port: 8030, rpc_port: 9020, query_port: 9030, edit_log_port: 9010 };
 
@@ -160,14 +160,14 @@ export function cluster(sketches: readonly HostSketch[], policy: Partial<Cluster
   };
 }
 
-export const emptyMachine = (): HostWorld => freshMachine(64 * 2 ** 30);
+export const emptyMachine = (): ObservedMachine => freshMachine(64 * 2 ** 30);
 
 /** Fresh machines that all answer. */
 export const emptyWorld = (desired: ClusterJson): World => freshWorld(desired, 64 * 2 ** 30);
 
 /** Where a deploy of `desired` onto fresh machines ends. */
 export function deployed(desired: ClusterJson): World {
-  const { problems, end } = unfold(desired, emptyWorld(desired), everything);
+  const { problems, end } = simulateRun(desired, emptyWorld(desired), everything);
   if (problems.length > 0) throw new Error(JSON.stringify(problems));
   return end;
 }
@@ -179,7 +179,7 @@ export const withBlacklists = (desired: ClusterJson, world: World): World =>
 /** The same for a cluster that was declared as `was`: what `desired` no longer names leaves. */
 export const becomes = (desired: ClusterJson, was: ClusterJson, before = deployed(was)): World => {
   const world = meets(desired, before);
-  return { ...world, hosts: { ...before.hosts, ...world.hosts }, leaving: leavingBetween(was, desired) };
+  return { ...world, hosts: { ...before.hosts, ...world.hosts }, leaving: removedServicesByHost(was, desired) };
 };
 
 /** The world of `desired` met by the machines of a cluster that ran before, with new machines fresh. */
@@ -222,13 +222,17 @@ export const withoutBackends = (world: World, host: string): World =>
 export const withUnhealthy = (world: World, unhealthy_tablets: number): World =>
   withRows(world, rows => ({ ...rows, unhealthy_tablets }));
 
-export function machineOf(world: World, address: string): HostWorld {
+export function machineOf(world: World, address: string): ObservedMachine {
   const answer = world.hosts[address];
   if (answer?.known !== true) throw new Error(`${address} is not known`);
   return answer.value;
 }
 
-export const withMachine = (world: World, address: string, change: (machine: HostWorld) => HostWorld): World => ({
+export const withMachine = (
+  world: World,
+  address: string,
+  change: (machine: ObservedMachine) => ObservedMachine,
+): World => ({
   ...world,
   hosts: { ...world.hosts, [address]: known(change(machineOf(world, address))) },
 });
@@ -293,7 +297,7 @@ export const uploaded = (desired: ClusterJson, world: World): World =>
 
 /** A plan as a person reads it: waves in order, each a list of titles, and then what is refused or left for later. */
 export function story(desired: ClusterJson, world: World, request = everything): string[][] {
-  const { waves, problems, waiting } = unfold(desired, world, request);
+  const { waves, problems, waiting } = simulateRun(desired, world, request);
   return [
     ...waves.map(wave => wave.steps.map(step => stepTitle(step))),
     ...(problems.length > 0 ? [problems.map(problem => problem.code)] : []),
@@ -307,7 +311,7 @@ export const prepared = (...hosts: number[]) => hosts.map(host => `prepare 10.0.
 export const plannedSteps = (desired: ClusterJson, world: World, request = everything): Step[] =>
   makePlan(desired, world, request).waves.flatMap(wave => wave.steps);
 
-export const plannedStatements = (desired: ClusterJson, world: World, request = everything): Statement[] =>
+export const plannedStatements = (desired: ClusterJson, world: World, request = everything): SqlStatement[] =>
   plannedSteps(desired, world, request).flatMap(({ operations }) =>
     operations.flatMap(one => (one.kind === 'sql' ? [one.statement] : [])),
   );

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { type Bounds, type Exploration, explore } from '#deploy/prove/explore.ts';
+import { type Exploration, type ExplorationBounds, exploreStates } from '#deploy/prove/explore.ts';
 import type { BackendRow, World } from '#deploy/world/world.ts';
 import {
   addedAgain,
@@ -151,12 +151,12 @@ const SITUATIONS: readonly (readonly [what: string, states: number, ClusterJson,
   ['finds an FE that somebody dropped and added again', 1000, plain, addedAgain(deployed(plain), '10.0.0.3')],
 ];
 
-const TWO_FAULTS: Bounds = { faults: 2, limit: 200_000 };
+const TWO_FAULTS: ExplorationBounds = { faults: 2, limit: 200_000 };
 
 /** Each search is asked twice: for what goes wrong, and for how far it has looked. */
 const searched = new Map<string, Exploration>();
 function search(what: string, desired: ClusterJson, world: World): Exploration {
-  const found = searched.get(what) ?? explore(desired, world, everything, TWO_FAULTS);
+  const found = searched.get(what) ?? exploreStates(desired, world, everything, TWO_FAULTS);
   searched.set(what, found);
   return found;
 }
@@ -178,7 +178,7 @@ describe('nothing is left out of the search when it', () => {
 
   it('upgrades five FEs and an observer, with one fault', () => {
     const [desired, world] = large();
-    const { states, ...found } = explore(desired, world, everything, { faults: 1, limit: 200_000 });
+    const { states, ...found } = exploreStates(desired, world, everything, { faults: 1, limit: 200_000 });
     expect(found).toEqual({ exhaustive: true, story: null });
     expect(states).toBeGreaterThanOrEqual(1500);
   });
@@ -189,7 +189,7 @@ it.each([
   ['machines with an FE or a BE', cluster([{ be: 0 }, { be: 0 }, { be: 0 }, ...[1, 2, 3].map(() => ({ fe: null }))])],
 ])('finds nothing wrong with a reboot of %s, whatever goes wrong in between', (_what, desired) => {
   const request = { hosts: null, service: null, intent: 'reboot' } as const;
-  const { story, exhaustive } = explore(desired, deployed(desired), request, { faults: 2, limit: 100_000 });
+  const { story, exhaustive } = exploreStates(desired, deployed(desired), request, { faults: 2, limit: 100_000 });
   expect(story, story?.join('\n')).toBeNull();
   expect(exhaustive).toBe(true);
 });

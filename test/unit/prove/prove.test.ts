@@ -1,14 +1,14 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { explore } from '#deploy/prove/explore.ts';
-import { violations } from '#deploy/prove/invariants.ts';
-import { prove } from '#deploy/prove/prove.ts';
-import { BY_SQL } from '#deploy/world/by-sql/table.ts';
-import { newBackend, newFrontend } from '#deploy/world/fresh-world.ts';
-import type { Request } from '#deploy/world/situation.ts';
+import { exploreStates } from '#deploy/prove/explore.ts';
+import { invariantViolations } from '#deploy/prove/invariants.ts';
+import { provePlan } from '#deploy/prove/prove.ts';
+import { SQL_ENTRIES_BY_ACTION } from '#deploy/world/by-sql/table.ts';
+import { newBackendRow, newFrontendRow } from '#deploy/world/fresh-world.ts';
+import type { RunRequest } from '#deploy/world/situation.ts';
 import type { Step } from '#deploy/world/step.ts';
-import { MAPPED, unknown, type World } from '#deploy/world/world.ts';
+import { IPV4_MAPPED_PREFIX, unknown, type World } from '#deploy/world/world.ts';
 import {
   cluster,
   deployed,
@@ -31,14 +31,14 @@ const met = meets(large('x'), deployed(large('')));
 
 describe('a plan', () => {
   it('is proved with a fault at each of its moments before anybody runs it', () => {
-    expect(prove(changed, world, everything, makePlan(changed, world, everything))).toEqual({
+    expect(provePlan(changed, world, everything, makePlan(changed, world, everything))).toEqual({
       extent: 'no single failure can cost data',
       problem: null,
     });
   });
 
   it('of a large cluster is proved wave by wave', () => {
-    const found = prove(large('x'), met, everything, makePlan(large('x'), met, everything));
+    const found = provePlan(large('x'), met, everything, makePlan(large('x'), met, everything));
     expect(found).toEqual({
       extent: 'no step can cost data; 26 nodes are too many to try each failure between the steps',
       problem: null,
@@ -49,7 +49,7 @@ describe('a plan', () => {
     const [upload, first, second] = makePlan(large('x'), met, everything).waves;
     if (upload === undefined || first === undefined || second === undefined) throw new Error('too short');
     const together = { ...first, steps: [...first.steps, ...second.steps] };
-    expect(prove(large('x'), met, everything, { waves: [upload, together] }).problem).toMatchSnapshot({
+    expect(provePlan(large('x'), met, everything, { waves: [upload, together] }).problem).toMatchSnapshot({
       code: 'E_PLAN_UNSAFE',
       host: null,
       step: 'prove',
@@ -57,13 +57,13 @@ describe('a plan', () => {
   });
 
   it('that stops the cluster is not, for that is what was asked for', () => {
-    expect(prove(three, deployed(three), { ...everything, intent: 'stop' }, { waves: [] }).extent).toBeNull();
+    expect(provePlan(three, deployed(three), { ...everything, intent: 'stop' }, { waves: [] }).extent).toBeNull();
   });
 
   it('that takes two followers at once would be named', () => {
     const steps = plannedSteps(changed, world);
     const frontends = steps.filter(step => step.action === 'restart' && step.service === 'starrocks-fe');
-    expect(violations(changed, { world, away: {} }, frontends)).toEqual([
+    expect(invariantViolations(changed, { world, away: {} }, frontends)).toEqual([
       'the majority of followers is lost: 0 of 3 would be up, and 2 are needed',
     ]);
   });
@@ -77,7 +77,7 @@ describe('a plan', () => {
       operations: [{ kind: 'activate', host, service: 'starrocks-fe', expects: null, digest: '' } as const],
     }));
     const found = (tablets: number, some: readonly Step[]) =>
-      violations(three, { world: withRows(first.meets, rows => ({ ...rows, tablets })), away: {} }, some);
+      invariantViolations(three, { world: withRows(first.meets, rows => ({ ...rows, tablets })), away: {} }, some);
     expect([found(0, steps), found(1, steps.slice(1)), found(1, steps)]).toEqual([
       [],
       [],
@@ -94,7 +94,7 @@ describe('a plan', () => {
     const steps = plannedSteps(alone, emptyWorld(alone));
     const met = { world: { ...lost, cluster: unknown('no FE answers') }, away: {} };
     expect(
-      violations(
+      invariantViolations(
         alone,
         met,
         steps.filter(step => step.action === 'found'),
@@ -117,25 +117,25 @@ describe('the proof follows a plan to its last wave', () => {
   const dead = ['10.0.0.8', '10.0.0.9'];
   const withStrangers = withRows(deployed(three), rows => ({
     ...rows,
-    frontends: [...rows.frontends, ...dead.map(host => newFrontend(host, 9010, 'OBSERVER', 'new'))],
-    backends: [...rows.backends, ...dead.map(host => newBackend(host, 9050))],
+    frontends: [...rows.frontends, ...dead.map(host => newFrontendRow(host, 9010, 'OBSERVER', 'new'))],
+    backends: [...rows.backends, ...dead.map(host => newBackendRow(host, 9050))],
   }));
 
-  it.each<[string, ClusterJson, World, Request]>([
+  it.each<[string, ClusterJson, World, RunRequest]>([
     ['that founds a cluster on object storage', lake('a'), emptyWorld(lake('a')), everything],
     ['behind a step that sets only the volume', lake('b'), otherVolume, everything],
     ['behind a step that sets only labels', labelled, meets(labelled, deployed(three)), everything],
     [
       'behind a step that only finishes a change of address',
       changed,
-      withBackends(world, '10.0.0.2', { registered: `${MAPPED}10.0.0.2` }),
+      withBackends(world, '10.0.0.2', { registered: `${IPV4_MAPPED_PREFIX}10.0.0.2` }),
       everything,
     ],
     ['that drops rows of machines which nobody declares', three, withStrangers, { ...everything, intent: 'drop' }],
   ])('%s', (_, desired, met, request) => {
     const { waves } = makePlan(desired, met, request);
     expect(waves.length).toBeGreaterThan(2);
-    expect(explore(desired, met, request, { faults: 0, limit: 100, safetyOnly: true })).toEqual({
+    expect(exploreStates(desired, met, request, { faults: 0, limit: 100, safetyOnly: true })).toEqual({
       states: waves.length + 1,
       exhaustive: true,
       story: null,
@@ -143,9 +143,9 @@ describe('the proof follows a plan to its last wave', () => {
   });
 
   it('or refuses it, if it sees no effect of a step', () => {
-    const blind = vi.spyOn(BY_SQL.volume, 'after').mockImplementation(same => same);
+    const blind = vi.spyOn(SQL_ENTRIES_BY_ACTION.volume, 'after').mockImplementation(same => same);
     onTestFinished(() => blind.mockRestore());
-    expect(prove(lake('b'), otherVolume, everything, { waves: [] }).problem).toMatchObject({
+    expect(provePlan(lake('b'), otherVolume, everything, { waves: [] }).problem).toMatchObject({
       code: 'E_PLAN_UNSAFE',
       hint: expect.stringContaining('a bug in this tool'),
       detail: [

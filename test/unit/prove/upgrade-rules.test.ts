@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { next } from '#deploy/plan/next.ts';
-import { unfold } from '#deploy/plan/plan.ts';
-import { explore } from '#deploy/prove/explore.ts';
-import { violations } from '#deploy/prove/invariants.ts';
+import { decideNext } from '#deploy/plan/next.ts';
+import { simulateRun } from '#deploy/plan/plan.ts';
+import { exploreStates } from '#deploy/prove/explore.ts';
+import { invariantViolations } from '#deploy/prove/invariants.ts';
 import { afterOperation } from '#deploy/world/operation.ts';
-import { view } from '#deploy/world/situation.ts';
-import { slowAnswer } from '#deploy/world/slow-answer.ts';
+import { buildView } from '#deploy/world/situation.ts';
+import { timedOutAnswer } from '#deploy/world/slow-answer.ts';
 import type { Step } from '#deploy/world/step.ts';
 import type { World } from '#deploy/world/world.ts';
 import {
@@ -28,7 +28,7 @@ const newer = cluster([{}, {}, {}, { fe: null }, { fe: null }], { ...replicas, v
 
 /** What the checker says of the planner's own way, without any fault. */
 function expectNoStory(desired: ClusterJson, world: World): void {
-  const { story } = explore(desired, world, everything, { faults: 0, limit: 10_000 });
+  const { story } = exploreStates(desired, world, everything, { faults: 0, limit: 10_000 });
   expect(story, story?.join('\n')).toBeNull();
 }
 
@@ -49,7 +49,7 @@ describe('the checker finds nothing wrong', () => {
         fe: host.fe === null ? null : { ...host.fe, image: 'mirror.example/fe:1.0.0' },
       })),
     };
-    expect(explore(mine, emptyWorld(mine), everything, { faults: 1, limit: 20_000 }).story).toBeNull();
+    expect(exploreStates(mine, emptyWorld(mine), everything, { faults: 1, limit: 20_000 }).story).toBeNull();
   });
 
   it('with an FE that joins beside a BE of the old release that was dropped by hand and leaves', () => {
@@ -67,15 +67,15 @@ describe('the checker finds nothing wrong', () => {
   });
 
   it('with what is done while tablets are not whole', () => {
-    const { waves } = unfold(newer, meets(newer, deployed(five)), everything);
+    const { waves } = simulateRun(newer, meets(newer, deployed(five)), everything);
     const told = waves.flatMap(({ meets: world }) => {
       let at = withUnhealthy(world, 7);
       const memory = { started: {}, unhealthy_before: 2, images: { before: {} } };
       // First they may be repaired; then comes what this is about.
       for (let turn = 0; turn < 3; turn += 1) {
-        const decision = next(view({ desired: newer, world: at, request: everything, memory }));
+        const decision = decideNext(buildView({ desired: newer, world: at, request: everything, memory }));
         if (decision.kind !== 'wave') return [];
-        const wrong = violations(newer, { world: at, away: {}, unhealthy_before: 2 }, decision.steps);
+        const wrong = invariantViolations(newer, { world: at, away: {}, unhealthy_before: 2 }, decision.steps);
         if (wrong.length > 0) return wrong;
         for (const operation of decision.steps.flatMap(step => step.operations))
           at = afterOperation(operation, newer, at);
@@ -97,14 +97,14 @@ describe('the checker names', () => {
   );
 
   it('two BEs that try a release together', () => {
-    expect(violations(newer, { world: world(), away: {} }, both)).toContain(
+    expect(invariantViolations(newer, { world: world(), away: {} }, both)).toContain(
       '2 BEs try 3.4.10 at once, and none has run it yet',
     );
   });
 
   it('a BE that is stopped while tablets are not whole', () => {
     const torn = withUnhealthy(world(), 7);
-    expect(violations(newer, { world: torn, away: {}, unhealthy_before: 2 }, both.slice(0, 1))).toContain(
+    expect(invariantViolations(newer, { world: torn, away: {}, unhealthy_before: 2 }, both.slice(0, 1))).toContain(
       'replicas are lost: 7 tablets are not whole, 2 were before',
     );
   });
@@ -115,8 +115,8 @@ it('the checker counts no vote of an FE that gave no answer in time', () => {
   const fe = { host: '10.0.0.2', service: 'starrocks-fe' } as const;
   const operations = [{ kind: 'stop', ...fe, expects: '' }] as const;
   const steps: Step[] = [{ action: 'stop', ...fe, reason: '', gates: [], outage: null, operations }];
-  const answers = { ...world.answers, '10.0.0.3/starrocks-fe': slowAnswer(20_000) };
+  const answers = { ...world.answers, '10.0.0.3/starrocks-fe': timedOutAnswer(20_000) };
   const lostQuorum = (at: World) =>
-    violations(five, { world: at, away: {} }, steps).filter(one => /majority|quorum/.test(one));
+    invariantViolations(five, { world: at, away: {} }, steps).filter(one => /majority|quorum/.test(one));
   expect([lostQuorum(world).length, lostQuorum({ ...world, answers }).length]).toEqual([0, 1]);
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { annotations } from '#deploy/report/annotations.ts';
-import { json } from '#deploy/report/json.ts';
+import { runAnnotations } from '#deploy/report/annotations.ts';
+import { reportJson } from '#deploy/report/json.ts';
 import { hostile, report } from './sample.ts';
 
 const problem = (at: number) => ({
@@ -10,7 +10,7 @@ const problem = (at: number) => ({
 test('problems are errors, findings go by their severity, dangers warn', () => {
   const finding = { node: '10.88.0.13/starrocks-be', expected: 'Alive true', found: 'Alive false', hint: 'Start it.' };
   expect(
-    annotations(
+    runAnnotations(
       report({
         problems: [problem(1)],
         findings: [{ kind: 'dead', severity: 'warning', ...finding }],
@@ -28,19 +28,21 @@ test('problems are errors, findings go by their severity, dangers warn', () => {
 });
 
 test('of more than ten the tenth says how many there are', () => {
-  const all = annotations(report({ problems: Array.from({ length: 25 }, (_, at) => problem(at)) }));
+  const all = runAnnotations(report({ problems: Array.from({ length: 25 }, (_, at) => problem(at)) }));
   expect(all).toHaveLength(10);
   expect(all[9]?.message).toBe('… and 16 more; the job summary has them all.');
-  expect(annotations(report({ problems: Array.from({ length: 10 }, (_, at) => problem(at)) }))[9]?.title).toContain(
+  expect(runAnnotations(report({ problems: Array.from({ length: 10 }, (_, at) => problem(at)) }))[9]?.title).toContain(
     '10.88.0.9',
   );
 });
 
 test('no message is longer than GitHub keeps', () => {
-  expect(Math.max(...annotations(hostile('x'.repeat(10_000))).map(({ message }) => message.length))).toBeLessThan(4096);
+  expect(Math.max(...runAnnotations(hostile('x'.repeat(10_000))).map(({ message }) => message.length))).toBeLessThan(
+    4096,
+  );
 });
 
 test('the JSON report is the report', () => {
   const odd = hostile('"\u2028\u001b</script>\\');
-  expect(JSON.parse(json(odd))).toEqual(odd);
+  expect(JSON.parse(reportJson(odd))).toEqual(odd);
 });

@@ -1,13 +1,17 @@
 import { expect, it } from 'vitest';
-import { checksScreen } from '#deploy/report/checks-screen.ts';
-import type { Told } from '#deploy/report/checks-text.ts';
+import { doctorScreen } from '#deploy/report/checks-screen.ts';
+import type { DoctorCheck } from '#deploy/report/checks-text.ts';
 
 const machines = Array.from({ length: 30 }, (_, at) => `10.0.0.${at + 1}`);
-const onAll = (check: string, level: Told['level'], seen: (host: string) => string, more: Partial<Told> = {}): Told[] =>
-  machines.map(host => ({ host, check, level, seen: seen(host), mend: 'a command', ...more }));
+const onAll = (
+  check: string,
+  level: DoctorCheck['level'],
+  seen: (host: string) => string,
+  more: Partial<DoctorCheck> = {},
+): DoctorCheck[] => machines.map(host => ({ host, check, level, seen: seen(host), mend: 'a command', ...more }));
 
 const changes = [{ kind: 'setting', name: 'vm.swappiness', value: '0' }] as const;
-const all: Told[] = [
+const all: DoctorCheck[] = [
   ...onAll('a setting', 'warn', host => `vm.swappiness is 60 on ${host}, not 0.`, { changes }),
   ...Array.from({ length: 12 }, (_, at) =>
     onAll(`check ${at}`, 'warn', host => `Number ${at} of ${host} is ${'not as it should be and '.repeat(9)}more.`),
@@ -18,7 +22,7 @@ const all: Told[] = [
 ];
 
 it('thirty machines with much to say fit on one screen, what a deploy needs first', () => {
-  const lines = checksScreen(all, ['npm run doctor -- --fix'], 'never').split('\n');
+  const lines = doctorScreen(all, ['npm run doctor -- --fix'], 'never').split('\n');
   expect(lines.length).toBeLessThanOrEqual(23);
   expect(lines.filter(line => line.length > 80)).toEqual([]);
   expect(lines.slice(0, 6)).toEqual([
@@ -39,7 +43,7 @@ it('thirty machines with much to say fit on one screen, what a deploy needs firs
 
 it('says when nothing is missing', () => {
   expect(
-    checksScreen(
+    doctorScreen(
       onAll('well', 'ok', () => 'ok'),
       [],
       'never',

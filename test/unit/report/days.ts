@@ -1,17 +1,17 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { diagnose } from '#deploy/diagnose/diagnose.ts';
+import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { DeployError } from '#deploy/error.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { settingsBetween } from '#deploy/review/file-changes.ts';
-import { worldOf } from '#deploy/review/world-of.ts';
-import { runReport } from '#deploy/run/make-report.ts';
-import { notDeployed } from '#deploy/run/not-deployed.ts';
-import { unreachedProblems, withoutConsequences } from '#deploy/run/unreached-problems.ts';
-import { withCauses } from '#deploy/run/with-causes.ts';
+import { confChangesByFile } from '#deploy/review/file-changes.ts';
+import { assumedWorld } from '#deploy/review/world-of.ts';
+import { buildRunReport } from '#deploy/run/make-report.ts';
+import { planUndeployedChanges } from '#deploy/run/not-deployed.ts';
+import { unreachedProblems, withoutFollowUpProblems } from '#deploy/run/unreached-problems.ts';
+import { withDiagnosedCauses } from '#deploy/run/with-causes.ts';
 import { VERBS, type Verb } from '#deploy/verbs.ts';
-import { withLeftForLater } from '#deploy/verify/left-for-later.ts';
-import { verify } from '#deploy/verify/verify.ts';
+import { demotePendingDeviations } from '#deploy/verify/left-for-later.ts';
+import { verifyCluster } from '#deploy/verify/verify.ts';
 import { known, unknown, type World } from '#deploy/world/world.ts';
 import { stopped, withMachine } from '../plan/worlds.ts';
 import { side } from '../review/sides.ts';
@@ -75,13 +75,13 @@ export function reportOf(mode: Verb, head: ClusterJson, met: World, silent: read
   const away = unreachedProblems(unreached, null);
   const observes = kind === 'observe';
   const plan = makePlan(head, world, request);
-  const waiting = observes ? (notDeployed(head, world, request, away).waiting ?? []) : plan.waiting;
-  const problems = observes ? away : [...away, ...withoutConsequences(plan.problems, away)];
+  const waiting = observes ? (planUndeployedChanges(head, world, request, away).waiting ?? []) : plan.waiting;
+  const problems = observes ? away : [...away, ...withoutFollowUpProblems(plan.problems, away)];
   const steps = plan.waves.flatMap(wave => wave.steps);
-  const found = observes ? verify(head, world, world, new Set()) : [];
-  const diagnoses = found.some(({ severity }) => severity === 'error') ? diagnose(head, world, new Map()) : [];
-  const findings = withCauses(withLeftForLater(found, [...waiting, ...steps]), diagnoses);
-  return runReport(
+  const found = observes ? verifyCluster(head, world, world, new Set()) : [];
+  const diagnoses = found.some(({ severity }) => severity === 'error') ? diagnoseCluster(head, world, new Map()) : [];
+  const findings = withDiagnosedCauses(demotePendingDeviations(found, [...waiting, ...steps]), diagnoses);
+  return buildRunReport(
     {
       ...{ mode, desired: { cluster: head, files: new Map() }, why: null },
       provenance: { repository: 'acme/infra', commit: '4f2a9c1', run: 'ada@laptop', actor: 'ada' },
@@ -119,10 +119,13 @@ export function days(machines: number): Readonly<Record<string, RunReport>> {
   const from = side(yaml(machines));
   const to = (text: string) => side(text, from).json;
   const same = to(yaml(machines));
-  const running = worldOf(from.json, same);
+  const running = assumedWorld(from.json, same);
   const before = side(yaml(machines, { more: CONF }));
   const after = side(yaml(machines, { more: CONF.replace('4096', '4097') }), before);
-  const conf = { ...worldOf(before.json, after.json), changed_settings: settingsBetween(before.files, after.files) };
+  const conf = {
+    ...assumedWorld(before.json, after.json),
+    changed_settings: confChangesByFile(before.files, after.files),
+  };
   const next = to(yaml(machines, { version: '4.2.0' }));
   const more = side(yaml(machines + 1));
   const fewer = side(yaml(machines), more);
@@ -132,10 +135,10 @@ export function days(machines: number): Readonly<Record<string, RunReport>> {
     docker: unknown('Cannot connect to the Docker daemon at unix:///var/run/docker.sock'),
   }));
   return {
-    'first deploy': reportOf('deploy', from.json, worldOf(null, from.json)),
+    'first deploy': reportOf('deploy', from.json, assumedWorld(null, from.json)),
     'one key changed': reportOf('deploy', after.json, conf),
-    'an upgrade': reportOf('deploy', next, worldOf(from.json, next)),
-    'a machine out': reportOf('deploy', fewer.json, worldOf(more.json, fewer.json)),
+    'an upgrade': reportOf('deploy', next, assumedWorld(from.json, next)),
+    'a machine out': reportOf('deploy', fewer.json, assumedWorld(more.json, fewer.json)),
     'a dead machine': reportOf('status', same, withoutNodes(running, VICTIM, unknown('EHOSTUNREACH')), [VICTIM]),
     'Docker stopped on one machine': reportOf(
       'status',

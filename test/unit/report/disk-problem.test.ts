@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { diskProblem } from '#deploy/report/disk-problem.ts';
+import { localFileProblem } from '#deploy/report/disk-problem.ts';
 
 function thrown(work: () => unknown): unknown {
   try {
@@ -13,14 +13,14 @@ function thrown(work: () => unknown): unknown {
 
 describe('what the own disk refuses', () => {
   it('is told by the path and the reason', () => {
-    expect(diskProblem(thrown(() => readFileSync('/nowhere/cluster.yaml')))?.message).toMatchSnapshot();
-    expect(diskProblem(thrown(() => writeFileSync('/', 'x')))?.message).toMatchSnapshot();
+    expect(localFileProblem(thrown(() => readFileSync('/nowhere/cluster.yaml')))?.message).toMatchSnapshot();
+    expect(localFileProblem(thrown(() => writeFileSync('/', 'x')))?.message).toMatchSnapshot();
     const loop = Object.assign(new Error('x'), { code: 'ELOOP', path: '/a', syscall: 'open' });
-    expect(diskProblem(loop)?.message).toMatchSnapshot();
+    expect(localFileProblem(loop)?.message).toMatchSnapshot();
   });
 
   it('is not made of a defect of ours', () => {
-    expect(diskProblem(new TypeError('x is not a function'))).toBe(null);
-    expect(diskProblem('text')).toBe(null);
+    expect(localFileProblem(new TypeError('x is not a function'))).toBe(null);
+    expect(localFileProblem('text')).toBe(null);
   });
 });

@@ -4,15 +4,15 @@ import { stringify } from 'yaml';
 import { compile } from '#compiler/compile.ts';
 import { renderForTerminal } from '#compiler/diagnostics/terminal.ts';
 import { DeployError } from '#deploy/error.ts';
-import { type Annotation, annotations } from '#deploy/report/annotations.ts';
+import { type Annotation, runAnnotations } from '#deploy/report/annotations.ts';
 import { auditRecord } from '#deploy/report/audit-record.ts';
 import { checkAnnotations, checkSummary } from '#deploy/report/check-text.ts';
-import { historyText } from '#deploy/report/history-text.ts';
-import { json } from '#deploy/report/json.ts';
+import { auditRecordText } from '#deploy/report/history-text.ts';
+import { reportJson } from '#deploy/report/json.ts';
 import { problemText } from '#deploy/report/problem-text.ts';
 import { liveProgress, plainProgress } from '#deploy/report/progress.ts';
-import { terminal } from '#deploy/report/terminal.ts';
-import { type NodeStatement, statementText } from '#deploy/starrocks/statements.ts';
+import { runLog } from '#deploy/report/terminal.ts';
+import { type NodeStatement, nodeStatementText } from '#deploy/starrocks/statements.ts';
 import { hostileTexts } from '../review/hostile.ts';
 import { hostile } from './sample.ts';
 
@@ -44,7 +44,7 @@ const event = (text: string) => ({ host: text, service: text, doing: text, since
 
 /** Lines for people who read a log or a terminal. */
 const plain: Readonly<Record<string, (text: string) => string>> = {
-  'the terminal': text => terminal(hostile(text), 'never'),
+  'the terminal': text => runLog(hostile(text), 'never'),
   'a problem': text =>
     problemText({ code: 'E_SQL_REFUSED', host: text, step: text, message: text, hint: text, detail: [text] }),
   'the progress in a log': text => written(write => plainProgress({ write }).show(event(text))),
@@ -53,7 +53,7 @@ const plain: Readonly<Record<string, (text: string) => string>> = {
       const size = () => ({ columns: 100, rows: 20 });
       liveProgress({ write, size, now: () => 0, colour: 'never' }).show(event(text));
     }),
-  history: text => historyText({ ...auditRecord(hostile(text), text, null), hosts: [text] }),
+  history: text => auditRecordText({ ...auditRecord(hostile(text), text, null), hosts: [text] }),
 };
 
 describe.each(Object.entries(plain))('text of others in %s', (_name, render) => {
@@ -88,7 +88,7 @@ function told(all: readonly Annotation[]): { level: string; properties: string[]
 
 describe('text of others in an annotation', () => {
   const makers: Readonly<Record<string, (text: string) => Annotation[]>> = {
-    run: text => annotations(hostile(text)),
+    run: text => runAnnotations(hostile(text)),
     check: text => checkAnnotations(found(text), 'cluster.yaml'),
   };
 
@@ -139,7 +139,7 @@ describe('text of others in what a check says', () => {
 
 describe('text of others in data', () => {
   it.each(texts)('is read back as it was: %s', (_text, text) => {
-    expect(JSON.parse(json(hostile(text)))).toEqual(hostile(text));
+    expect(JSON.parse(reportJson(hostile(text)))).toEqual(hostile(text));
     const record = auditRecord(hostile(text), text, null);
     const line = JSON.stringify(record);
     expect(JSON.parse(line)).toEqual(record);
@@ -150,7 +150,7 @@ describe('text of others in data', () => {
 describe('text of others never becomes SQL', () => {
   const codeOf = (statement: NodeStatement): string => {
     try {
-      return statementText(statement);
+      return nodeStatementText(statement);
     } catch (error) {
       return error instanceof DeployError ? error.problem.code : String(error);
     }

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { screen } from '#deploy/report/screen.ts';
-import { explained } from '#deploy/run/explained.ts';
-import { Waits } from '#deploy/run/waits.ts';
-import { lookAt } from '#deploy/world/situation.ts';
+import { runScreen } from '#deploy/report/screen.ts';
+import { withNodeDiagnosis } from '#deploy/run/explained.ts';
+import { WaitTimer } from '#deploy/run/waits.ts';
+import { readOnlyView } from '#deploy/world/situation.ts';
 import { FEW_FILES, WRONG_VALUE } from '../diagnose/failed-starts.ts';
 import { BE, desired, diagnosed, worldWith } from '../diagnose/sick.ts';
 import { report } from './sample.ts';
@@ -11,13 +11,13 @@ const crashing = { container: { state: 'restarting', health: 'starting', restart
 
 /** The screen of a deploy that has waited in vain for a BE with this log. */
 async function failedDeploy(log: string): Promise<string> {
-  const v = lookAt(desired, worldWith(BE, crashing));
+  const v = readOnlyView(desired, worldWith(BE, crashing));
   const wait = { reason: `the leader shows ${BE} alive`, hosts: ['10.0.0.2'], limit_seconds: 0 };
-  const over = new Waits().over({ kind: 'wait', service: 'starrocks-be', ...wait });
+  const over = new WaitTimer().timeoutProblem({ kind: 'wait', service: 'starrocks-be', ...wait });
   if (over === null) throw new Error('the wait goes on');
   const nodes = v.backends.filter(({ key }) => key === BE);
-  const problem = await explained({ logs: async () => log }, over, nodes, v);
-  return screen(report({ outcome: 'failed', problems: [problem] }), 'never');
+  const problem = await withNodeDiagnosis({ logs: async () => log }, over, nodes, v);
+  return runScreen(report({ outcome: 'failed', problems: [problem] }), 'never');
 }
 
 it('the screen of a failed start shows the whole line that names the cause, and what to change', async () => {
@@ -72,7 +72,7 @@ it('without a line of the log, the screen announces none', async () => {
 it('`diagnose` shows what it has seen, also where it knows no cause', () => {
   const log = 'F20261226 07:49:09.475435 139980530626944 starrocks_main.cpp:263] All disks are broken, exit';
   const diagnoses = diagnosed(BE, { ...crashing, log });
-  expect(screen(report({ mode: 'diagnose', outcome: 'differs', diagnoses }), 'never')).toContain(
+  expect(runScreen(report({ mode: 'diagnose', outcome: 'differs', diagnoses }), 'never')).toContain(
     '✗ 10.0.0.2: The process exits soon after each start.\n  | 6 restarts: All disks are broken, exit\n',
   );
 });

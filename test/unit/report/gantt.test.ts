@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { timeline } from '#deploy/plan/timeline.ts';
-import { bars, gantt } from '#deploy/report/gantt.ts';
+import { planTimeline } from '#deploy/plan/timeline.ts';
+import { ganttDrawing, timelineLines } from '#deploy/report/gantt.ts';
 import { becomes, cluster, deployed, emptyWorld, everything, meets } from '../plan/worlds.ts';
 
 const three = cluster([{}, {}, {}]);
 const changed = cluster([{ be_conf: 'x' }, { fe_conf: 'x' }, {}]);
-const planned = timeline(makePlan(changed, meets(changed, deployed(three)), everything).waves);
+const planned = planTimeline(makePlan(changed, meets(changed, deployed(three)), everything).waves);
 
 describe('the expected time of a plan', () => {
   it('puts waves one after the other, and leaves out what nobody can foresee', () => {
@@ -15,11 +15,11 @@ describe('the expected time of a plan', () => {
       { host: '10.0.0.2', service: 'starrocks-fe', action: 'restart', from: 29, to: 45 },
     ]);
     const drained = makePlan(three, becomes(three, cluster([{}, {}, {}, { fe: null }])), everything);
-    expect(timeline(drained.waves).map(bar => bar.action)).toEqual(['drain']);
+    expect(planTimeline(drained.waves).map(bar => bar.action)).toEqual(['drain']);
   });
 
   it('is drawn for a pull request', () => {
-    expect(gantt(planned)).toEqual([
+    expect(ganttDrawing(planned)).toEqual([
       '%%{init: {"gantt": {"leftPadding": 130}}}%%',
       'gantt',
       '  dateFormat YYYY-MM-DD HH:mm:ss',
@@ -34,7 +34,7 @@ describe('the expected time of a plan', () => {
   it('names each machine once, with all that happens there, whatever comes between', () => {
     const bar = (host: string | null, from: number) =>
       ({ host, service: null, action: 'hold', from, to: from + 9 }) as const;
-    expect(gantt([bar('10.0.0.1', 0), bar(null, 9), bar('10.0.0.1', 3600)])?.slice(3)).toEqual([
+    expect(ganttDrawing([bar('10.0.0.1', 0), bar(null, 9), bar('10.0.0.1', 3600)])?.slice(3)).toEqual([
       '  axisFormat %H:%M',
       '  section 10.0.0.1',
       '  hold :2000-01-01 00:00:00, 9s',
@@ -45,15 +45,15 @@ describe('the expected time of a plan', () => {
   });
 
   it('is drawn for a terminal', () => {
-    expect(bars(planned).slice(1)).toEqual([
+    expect(timelineLines(planned).slice(1)).toEqual([
       `10.0.0.1 starrocks-be  ${'█'.repeat(24)}${' '.repeat(14)}  0:00–0:29 restart`,
       `10.0.0.2 starrocks-fe  ${' '.repeat(24)}${'█'.repeat(14)}  0:29–0:45 restart`,
     ]);
   });
 
   it('marks the steps that decide how long a first deploy takes', () => {
-    const first = timeline(makePlan(three, emptyWorld(three), everything).waves);
-    const rows = gantt(first)?.filter(row => row.includes(' :')) ?? [];
+    const first = planTimeline(makePlan(three, emptyWorld(three), everything).waves);
+    const rows = ganttDrawing(first)?.filter(row => row.includes(' :')) ?? [];
     expect(rows.map(row => [row.trim().split(' :')[0], row.includes(':crit, ')])).toEqual([
       ['found starrocks-fe', true],
       ['add starrocks-be', false],
@@ -62,7 +62,7 @@ describe('the expected time of a plan', () => {
       ['join starrocks-fe', true],
       ['add starrocks-be', false],
     ]);
-    const [title, ...lines] = bars(first);
+    const [title, ...lines] = timelineLines(first);
     expect(title).toMatch('the dark steps decide how long it takes');
     expect(lines.filter(line => line.includes('█')).map(line => line.split(' ').at(-1))).toEqual([
       'found',
@@ -73,11 +73,16 @@ describe('the expected time of a plan', () => {
 
   it('is not drawn where there is nothing, or too much for a drawing', () => {
     const many = Array.from({ length: 61 }, () => planned).flat();
-    expect([gantt([]), gantt(many), bars([]), bars(many)]).toEqual([null, null, [], []]);
+    expect([ganttDrawing([]), ganttDrawing(many), timelineLines([]), timelineLines(many)]).toEqual([
+      null,
+      null,
+      [],
+      [],
+    ]);
   });
 
   it('takes nothing into a drawing that could leave its place', () => {
-    const poisoned = gantt([{ host: 'a:1\n```', service: null, action: 'stop', from: 0, to: 3 }]) ?? [];
+    const poisoned = ganttDrawing([{ host: 'a:1\n```', service: null, action: 'stop', from: 0, to: 3 }]) ?? [];
     expect(poisoned.slice(4)).toEqual(['  section a1', '  stop :2000-01-01 00:00:00, 3s']);
   });
 });

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { auditRecord } from '#deploy/report/audit-record.ts';
-import { historyText } from '#deploy/report/history-text.ts';
+import { auditRecordText } from '#deploy/report/history-text.ts';
 import { report } from './sample.ts';
 
 const told = (changes: Parameters<typeof report>[0]): string | undefined =>
-  historyText({ ...auditRecord(report({ run: 'ada@laptop', ...changes }), '', null), hosts: ['10.88.0.11'] }).split(
+  auditRecordText({ ...auditRecord(report({ run: 'ada@laptop', ...changes }), '', null), hosts: ['10.88.0.11'] }).split(
     '\n',
   )[1];
 

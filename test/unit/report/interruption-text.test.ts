@@ -1,27 +1,27 @@
 import { expect, it } from 'vitest';
 import { auditRecord } from '#deploy/report/audit-record.ts';
-import { historyText } from '#deploy/report/history-text.ts';
+import { auditRecordText } from '#deploy/report/history-text.ts';
 import { interruptionText } from '#deploy/report/interruption-text.ts';
-import { summary } from '#deploy/report/summary.ts';
-import { terminal } from '#deploy/report/terminal.ts';
-import type { Interruption, Statements } from '#deploy/verify/interruption.ts';
+import { jobSummary } from '#deploy/report/summary.ts';
+import { runLog } from '#deploy/report/terminal.ts';
+import type { ClientInterruption, StatementStats } from '#deploy/verify/interruption.ts';
 import { report } from './sample.ts';
 
 const none = { count: 0, longest_seconds: 0, leader: null };
-const sent = (failed: number, tried: number, longest_seconds = 0): Statements => ({
+const sent = (failed: number, tried: number, longest_seconds = 0): StatementStats => ({
   tried,
   failed,
   pauses: longest_seconds === 0 ? none : { ...none, count: 1, longest_seconds },
 });
 const ofFrontends = { probes: 4120, failed: {}, reads: none, writes: none };
-const smooth: Interruption = { ...ofFrontends, be_reads: sent(0, 180) };
+const smooth: ClientInterruption = { ...ofFrontends, be_reads: sent(0, 180) };
 const leader = { from: '10.0.0.10', to: '10.0.0.11' };
 
 const READS = '0 of 180 reads failed, no pause; writes were not tried';
 const FES = '4,120 probes of the FEs, no unexpected failure';
 const written = { inserts: sent(0, 157), loads: sent(0, 155) };
 
-it.each<[Partial<Interruption>, string]>([
+it.each<[Partial<ClientInterruption>, string]>([
   [{}, `${READS}; ${FES}.`],
   [
     { writes: { count: 1, longest_seconds: 2.3, leader } },
@@ -59,9 +59,9 @@ it('says of the record of an older release that it knows nothing of failures at 
 it('stands in the terminal, the job summary, the record and its history', () => {
   const told = report({ interruption: smooth });
   const sentence = interruptionText(smooth);
-  expect(terminal(told, 'never').trimEnd().split('\n').at(-2)).toBe(sentence);
-  expect(summary(told).split('\n')[2]).toBe(sentence);
+  expect(runLog(told, 'never').trimEnd().split('\n').at(-2)).toBe(sentence);
+  expect(jobSummary(told).split('\n')[2]).toBe(sentence);
   const record = auditRecord(told, '', null);
   expect(record.interruption).toEqual(smooth);
-  expect(historyText({ ...record, hosts: [] })).toContain(`\n  ${sentence}\n`);
+  expect(auditRecordText({ ...record, hosts: [] })).toContain(`\n  ${sentence}\n`);
 });

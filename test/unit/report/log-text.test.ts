@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { logText } from '#deploy/report/log-text.ts';
+import { escapeWorkflowCommands } from '#deploy/report/log-text.ts';
 import { plainProgress } from '#deploy/report/progress.ts';
-import { terminal } from '#deploy/report/terminal.ts';
+import { runLog } from '#deploy/report/terminal.ts';
 import { hostileTexts } from '../review/hostile.ts';
 import { hostile } from './sample.ts';
 
@@ -24,18 +24,18 @@ describe('the log of a step', () => {
     'holds no command of others: %s',
     (_name, text) => {
       let said = '';
-      const progress = plainProgress({ write: line => (said += logText(line)) });
+      const progress = plainProgress({ write: line => (said += escapeWorkflowCommands(line)) });
       progress.show({ host: text, service: null, doing: text, since: 0 });
       progress.show({ host: 'a', service: text, doing: text, since: 0 });
       progress.print(text);
-      said += logText(terminal(hostile(text), 'never')) + logText(text);
+      said += escapeWorkflowCommands(runLog(hostile(text), 'never')) + escapeWorkflowCommands(text);
       expect(said.split(/\r?\n/).filter(isCommand)).toEqual([]);
     },
   );
 
   it('leaves all other text as it is', () => {
     const text = 'a::b ## [x] #[1] # heading\n| IP | ::1 |\n';
-    expect(logText(text)).toBe(text);
+    expect(escapeWorkflowCommands(text)).toBe(text);
   });
 
   it('is written by the Action in no other way', () => {

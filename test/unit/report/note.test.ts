@@ -4,7 +4,7 @@ import { mergedProblemNotes, newNote, postponedNotes } from '#deploy/report/note
 import { noteInLog } from '#deploy/report/note-log.ts';
 import { noteAsListItem, noteAsParagraphs, noteInBox } from '#deploy/report/note-markdown.ts';
 import { fitNotes, noteOnScreen } from '#deploy/report/note-screen.ts';
-import { summary } from '#deploy/report/summary.ts';
+import { jobSummary } from '#deploy/report/summary.ts';
 import { report } from './sample.ts';
 
 const hosts = Array.from({ length: 30 }, (_, at) => `10.0.0.${at + 1}`);
@@ -92,5 +92,5 @@ it('a short note does not take the place of a more important one that does not f
 
 it('an @ before a space stays text among the folded problems of a summary', () => {
   const problems = ['One.', 'Two.', 'Three.', 'At @ 0x7f.'].map(message => problemOn('10.0.0.1', message));
-  expect(summary(report({ outcome: 'failed', problems }))).toContain('At @<!-- --> 0x7f.');
+  expect(jobSummary(report({ outcome: 'failed', problems }))).toContain('At @<!-- --> 0x7f.');
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { liveProgress, plainProgress, type Screen } from '#deploy/report/progress.ts';
+import { liveProgress, type ProgressScreen, plainProgress } from '#deploy/report/progress.ts';
 
 /** A terminal that understands what the view sends: lines, cursor up, clear to the end. */
 function terminal(columns = 60, rows = 24) {
@@ -18,7 +18,7 @@ function terminal(columns = 60, rows = 24) {
       }
     }
   };
-  const options: Screen = { write, size: () => ({ columns, rows }), now: () => clock, colour: 'never' };
+  const options: ProgressScreen = { write, size: () => ({ columns, rows }), now: () => clock, colour: 'never' };
   return { options, lines: () => screen.slice(0, -1), at };
 }
 

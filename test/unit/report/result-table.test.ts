@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { resultTable, vertical } from '#deploy/report/result-table.ts';
-import { jsonRows, tabbed } from '#deploy/report/result-text.ts';
+import { resultTable, verticalTable } from '#deploy/report/result-table.ts';
+import { jsonRowFormatter, tabSeparatedLine } from '#deploy/report/result-text.ts';
 
 const drawn = (names: readonly string[], rows: readonly (readonly (string | null)[])[], room = 80): string => {
   const { head, rows: body, foot } = resultTable(names, rows, { isAll: true, room });
@@ -73,9 +73,9 @@ describe('a result in a terminal', () => {
     const all = [
       drawn(['a', evil], [['1', evil]]),
       drawn([evil], [[`${evil}\n${'x'.repeat(99)}`], ['']]),
-      vertical([evil]).rows([[evil]]),
-      tabbed([evil]),
-      jsonRows([evil])([evil]),
+      verticalTable([evil]).rows([[evil]]),
+      tabSeparatedLine([evil]),
+      jsonRowFormatter([evil])([evil]),
     ].join('');
     expect(['\u001b', '\u009b', '\u202e', '\r'].filter(one => all.includes(one))).toEqual([]);
   });
@@ -83,12 +83,14 @@ describe('a result in a terminal', () => {
 
 describe('a result for a program', () => {
   it('has a line for each row, whatever stands in it, and nothing is lost', () => {
-    expect(tabbed(['a\tb', 'c\\d\ne', null, 'constructor', ''])).toBe('a\\tb\tc\\\\d\\ne\tNULL\tconstructor\t\n');
+    expect(tabSeparatedLine(['a\tb', 'c\\d\ne', null, 'constructor', ''])).toBe(
+      'a\\tb\tc\\\\d\\ne\tNULL\tconstructor\t\n',
+    );
   });
 
   it('is JSON with every column, also where two have one name', () => {
     const values = ['1', null, '\u009b\u2028ü', 'x'];
-    const text = jsonRows(['a', 'a', 'b', '__proto__'])(values);
+    const text = jsonRowFormatter(['a', 'a', 'b', '__proto__'])(values);
     expect(Object.entries(JSON.parse(text))).toEqual([
       ['a', '1'],
       ['a_2', null],

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { Problem } from '#deploy/error.ts';
 import { mergeNotes, problemNote } from '#deploy/report/note.ts';
-import { questionOf } from '#deploy/report/question.ts';
-import { sameTexts } from '#deploy/report/same-problems.ts';
-import { screen } from '#deploy/report/screen.ts';
-import { width } from '#deploy/report/table.ts';
+import { confirmationQuestion } from '#deploy/report/question.ts';
+import { mergeSentences } from '#deploy/report/same-problems.ts';
+import { runScreen } from '#deploy/report/screen.ts';
+import { textWidth } from '#deploy/report/table.ts';
 import { days } from './days.ts';
 import { hostile, report } from './sample.ts';
 
@@ -12,14 +12,14 @@ const reports = { 3: days(3), 30: days(30) };
 const shown = (name: string, machines: 3 | 30 = 3): string => {
   const found = reports[machines][name];
   if (found === undefined) throw new Error(`no ${name}`);
-  return screen(found, 'never');
+  return runScreen(found, 'never');
 };
 
 describe.each([3, 30] as const)('with %i machines', machines => {
   it.each(Object.keys(reports[machines]))('%s fits on a screen of 80 × 24, with its question', name => {
     const lines = shown(name, machines).trimEnd().split('\n');
     expect(lines.length).toBeLessThanOrEqual(21);
-    expect(Math.max(...lines.map(width))).toBeLessThanOrEqual(80);
+    expect(Math.max(...lines.map(textWidth))).toBeLessThanOrEqual(80);
   });
 });
 
@@ -74,7 +74,7 @@ it('without a majority, machines that are not reached are counted, and their sta
 });
 
 it('a question names its danger', () => {
-  const asked = Object.fromEntries(Object.entries(reports[3]).map(([name, one]) => [name, questionOf(one)]));
+  const asked = Object.fromEntries(Object.entries(reports[3]).map(([name, one]) => [name, confirmationQuestion(one)]));
   expect(asked).toMatchObject({
     'one key changed': 'Do this?',
     'an upgrade': '4.1.8 cannot read the metadata afterwards. Upgrade with no way back?',
@@ -84,14 +84,14 @@ it('a question names its danger', () => {
 
 it('a change that is in no commit is named before the question', () => {
   const uncommitted = { ...reports[3]['one key changed'], uncommitted: true };
-  expect(screen(report(uncommitted), 'never')).toContain(
+  expect(runScreen(report(uncommitted), 'never')).toContain(
     '! This change is in no commit: the next deploy from main takes it back.\n',
   );
 });
 
 it('a failure shows the lines of the log that explain it, however many there are', () => {
   const problem = { code: 'E_FE_NOT_READY', host: '10.0.0.12', step: 'restart starrocks-fe' } as const;
-  const text = screen(
+  const text = runScreen(
     report({
       outcome: 'failed',
       problems: [
@@ -105,7 +105,7 @@ it('a failure shows the lines of the log that explain it, however many there are
 });
 
 it.each(['\u001b[2Jgone', 'a\rb', `${'long '.repeat(900)}`])('%j can neither act on the terminal nor fill it', text => {
-  const lines = screen(hostile(text), 'never').split('\n');
+  const lines = runScreen(hostile(text), 'never').split('\n');
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what must be gone
   expect(lines.join('')).not.toMatch(/[\u0000-\u001f\u007f-\u009f]/);
   expect(lines.length).toBeLessThanOrEqual(24);
@@ -113,7 +113,7 @@ it.each(['\u001b[2Jgone', 'a\rb', `${'long '.repeat(900)}`])('%j can neither act
 
 it('a danger of several machines is told once', () => {
   const texts = ['10.0.0.11', '10.0.0.12', '10.0.0.1'].map(host => `Docker on ${host} may give 1024 open files.`);
-  expect(sameTexts([...texts, 'Nobody saw it.'], new Set(['10.0.0.1', '10.0.0.11', '10.0.0.12']))).toEqual([
+  expect(mergeSentences([...texts, 'Nobody saw it.'], new Set(['10.0.0.1', '10.0.0.11', '10.0.0.12']))).toEqual([
     'Docker on 10.0.0.11 may give 1024 open files. The same on 10.0.0.12, 10.0.0.1.',
     'Nobody saw it.',
   ]);
@@ -130,7 +130,7 @@ describe('a machine whose address is the beginning of another one', () => {
 
   it('is named with its problem, also where that speaks of the other one', () => {
     const failed = report({ outcome: 'refused', problems: [silent('10.0.0.1', '10.0.0.12')] });
-    const text = screen(failed, 'never').replace(/\s+/g, ' ');
+    const text = runScreen(failed, 'never').replace(/\s+/g, ' ');
     expect(text).toContain('nothing was changed: 10.0.0.1: The helper 10.0.0.12 does not answer.');
     expect(text).toContain('✗ 10.0.0.1: The helper 10.0.0.12 does not answer.');
   });

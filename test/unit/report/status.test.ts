@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { screen } from '#deploy/report/screen.ts';
-import { slowAnswer } from '#deploy/world/slow-answer.ts';
+import { runScreen } from '#deploy/report/screen.ts';
+import { timedOutAnswer } from '#deploy/world/slow-answer.ts';
 import { unknown, type World } from '#deploy/world/world.ts';
 import { cluster, deployed, emptyWorld, stopped } from '../plan/worlds.ts';
 import { reportOf, unasked } from './days.ts';
@@ -10,7 +10,7 @@ const running = deployed(desired);
 const OFF = '10.0.0.3';
 
 const status = (world: World, unreached: readonly string[] = []): string =>
-  screen({ ...reportOf('status', desired, world, unreached), advice: [] }, 'never');
+  runScreen({ ...reportOf('status', desired, world, unreached), advice: [] }, 'never');
 
 const withoutNodes = (world: World, address: string): World =>
   stopped(stopped(world, address, 'starrocks-fe'), address, 'starrocks-be');
@@ -22,8 +22,8 @@ describe('while one machine is off, and the other FEs accept no session', () => 
     hosts: { ...off.hosts, [OFF]: unknown('EHOSTUNREACH') },
     answers: {
       ...off.answers,
-      '10.0.0.1/starrocks-fe': slowAnswer(20_000),
-      '10.0.0.2/starrocks-fe': slowAnswer(20_000),
+      '10.0.0.1/starrocks-fe': timedOutAnswer(20_000),
+      '10.0.0.2/starrocks-fe': timedOutAnswer(20_000),
     },
   };
 
@@ -78,7 +78,7 @@ describe('while one machine is off, and the other FEs accept no session', () => 
 });
 
 it('a slow node is an error of a cluster that is whole otherwise', () => {
-  const world = { ...running, answers: { ...running.answers, '10.0.0.2/starrocks-be': slowAnswer(20_000) } };
+  const world = { ...running, answers: { ...running.answers, '10.0.0.2/starrocks-be': timedOutAnswer(20_000) } };
   expect(reportOf('status', desired, world).outcome).toBe('failed');
   expect(status(world)).toMatchInlineSnapshot(`
     "analytics: all 3 FEs and 3 BEs run. Slow to answer: 10.0.0.2.
@@ -132,5 +132,5 @@ describe('after `stop`', () => {
 
 it('a compute node beside a BE counts too', () => {
   const mixed = cluster([{ cn: 'cn' }, {}, {}]);
-  expect(screen(reportOf('status', mixed, deployed(mixed)), 'never')).toContain('All 3 FEs, 3 BEs and 1 CN run.');
+  expect(runScreen(reportOf('status', mixed, deployed(mixed)), 'never')).toContain('All 3 FEs, 3 BEs and 1 CN run.');
 });

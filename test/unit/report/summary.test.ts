@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { PlannedStep } from '#deploy/report/run-report.ts';
-import { summary } from '#deploy/report/summary.ts';
+import { jobSummary } from '#deploy/report/summary.ts';
 import { hostile, report } from './sample.ts';
 
 /** What a reader sees of the markdown: entities turned back. */
@@ -8,7 +8,7 @@ const read = (markdown: string): string =>
   markdown.replaceAll('<!-- -->', '').replace(/&#(\d+);/g, (_, code) => String.fromCharCode(Number(code)));
 
 test('it begins with the verdict and ends with where it came from', () => {
-  const lines = read(summary(report())).trimEnd().split('\n');
+  const lines = read(jobSummary(report())).trimEnd().split('\n');
   expect(lines[0]).toBe('## ✅ analytics changed on 1 of 3 hosts and is as declared. All 3 FEs and 3 BEs run.');
   expect(lines.at(-1)).toBe(
     '<sub>deploy of StarRocks 3.3.18 · commit 4f2a9c1 · run https://example.org/runs/7 · plan sha256:abc · 3 connections · 3 commands</sub>',
@@ -16,7 +16,7 @@ test('it begins with the verdict and ends with where it came from', () => {
 });
 
 test('it tells what changed, why, in which order, how long it took, and every host', () => {
-  const text = read(summary(report()));
+  const text = read(jobSummary(report()));
   expect(text).toContain('| 1 | restart starrocks-be on 10.88.0.11 | be.conf differs | ✅ done | 12s |');
   expect(text).toContain('| 10.88.0.11 | ✅ applied | starrocks-be | restart |');
   expect(text).toContain('| 10.88.0.12 | ➖ unchanged |  |  |');
@@ -33,7 +33,7 @@ test('a plan is told as a plan: the waves in their order, and steps that are sti
   const down = ['10.88.0.11/starrocks-be'];
   const impact = { down, quorum: null, replicas: null, next_failure: null, clients: noticed };
   const waves = [{ title: 'restart BEs', steps: [planned], impact }];
-  const text = read(summary(report({ mode: 'plan', outcome: 'differs', steps, waves })));
+  const text = read(jobSummary(report({ mode: 'plan', outcome: 'differs', steps, waves })));
   expect(text).toContain('\n### In this order\n');
   expect(text).toContain('\nClients notice this:\n\n- CREATE TABLE fails.\n');
   expect(text).toContain(
@@ -43,16 +43,16 @@ test('a plan is told as a plan: the waves in their order, and steps that are sti
 });
 
 test("the tables carry those of StarRocks' own columns that say whether a node is well", () => {
-  const text = read(summary(report()));
+  const text = read(jobSummary(report()));
   expect(text).toContain('| IP | Role | Alive | StartTime | Version |');
   expect(text).toContain('| 10.88.0.11 | 9050 | true | 2026-11-23 12:22:33 | 69 |');
   const ailing = [{ IP: '10.88.0.11', Alive: 'false', SystemDecommissioned: 'true', ErrMsg: 'no route' }];
-  expect(read(summary(report({ backends: ailing })))).toContain('| IP | Alive | SystemDecommissioned | ErrMsg |');
+  expect(read(jobSummary(report({ backends: ailing })))).toContain('| IP | Alive | SystemDecommissioned | ErrMsg |');
 });
 
 test('a failure tells the reason first, what to do, and the log that shows it', () => {
   const text = read(
-    summary(
+    jobSummary(
       report({
         outcome: 'failed',
         problems: [
@@ -78,7 +78,7 @@ test('a failure tells the reason first, what to do, and the log that shows it', 
 });
 
 test('the page of a workflow run is a link, and nothing that only begins like one', () => {
-  const footer = (run: string) => summary(report({ run })).trimEnd().split('\n').at(-1);
+  const footer = (run: string) => jobSummary(report({ run })).trimEnd().split('\n').at(-1);
   expect(footer('https://ghe.example:8443/acme/infra.git/actions/runs/42')).toContain(
     ' · run [42](https://ghe.example:8443/acme/infra.git/actions/runs/42) · ',
   );
@@ -93,7 +93,7 @@ test('the page of a workflow run is a link, and nothing that only begins like on
 });
 
 test('a run that could not ask the cluster has no tables', () => {
-  const text = summary(report({ frontends: [], backends: [] }));
+  const text = jobSummary(report({ frontends: [], backends: [] }));
   expect(text).not.toContain('SHOW');
 });
 
@@ -110,8 +110,8 @@ const texts = [
 ];
 
 test.each(texts)('%j stays text, in its cell and on its line', text => {
-  const plain = summary(hostile('plain'));
-  const markdown = summary(hostile(text));
+  const plain = jobSummary(hostile('plain'));
+  const markdown = jobSummary(hostile(text));
   // The same lines and cells as with an innocent text.
   expect(markdown.split('\n').length).toBe(plain.split('\n').length);
   const cells = (page: string) => page.split('\n').map(line => (line.startsWith('|') ? line.split('|').length : 0));
@@ -127,10 +127,10 @@ test.each(texts)('%j stays text, in its cell and on its line', text => {
 
 test('what is too long is cut between rows, lowest rank first, and said', () => {
   const backends = Array.from({ length: 300 }, (_, at) => ({ IP: `be-${at}`, ErrMsg: 'x'.repeat(100) }));
-  const whole = summary(report({ backends }));
+  const whole = jobSummary(report({ backends }));
   expect(whole.includes('be-299')).toBe(true);
   const limit = 12_000;
-  const text = summary(report({ backends }), limit);
+  const text = jobSummary(report({ backends }), limit);
   expect(Buffer.byteLength(text)).toBeLessThanOrEqual(limit);
   const kept = text.match(/^\| be-\d+ \|/gm)?.length ?? 0;
   expect(kept).toBeGreaterThan(10);
@@ -151,7 +151,7 @@ test('a page of a thousand hosts and a huge error stays within what GitHub keeps
       services: [],
     },
   }));
-  const text = summary(report({ outcome: 'failed', hosts }));
+  const text = jobSummary(report({ outcome: 'failed', hosts }));
   expect(Buffer.byteLength(text)).toBeLessThanOrEqual(1024 * 1024);
   expect(text.includes('(98000 more characters)')).toBe(true);
   expect(text.match(/_Cut for length: \d+ more hosts/)).not.toBeNull();

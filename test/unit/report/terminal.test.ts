@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { summary } from '#deploy/report/summary.ts';
-import { mysqlTable, width } from '#deploy/report/table.ts';
-import { terminal } from '#deploy/report/terminal.ts';
+import { jobSummary } from '#deploy/report/summary.ts';
+import { mysqlTable, textWidth } from '#deploy/report/table.ts';
+import { runLog } from '#deploy/report/terminal.ts';
 import { hostile, report } from './sample.ts';
 
 test('rows are drawn as the mysql client draws them', () => {
@@ -33,11 +33,11 @@ test('columns of a release in the middle of an upgrade stand side by side', () =
 
 test('wide characters keep the table straight', () => {
   const lines = mysqlTable([{ ErrMsg: '磁盘满了' }, { ErrMsg: 'ok' }, { ErrMsg: 'e\u0301' }]).split('\n');
-  expect(new Set(lines.map(width))).toEqual(new Set([12]));
+  expect(new Set(lines.map(textWidth))).toEqual(new Set([12]));
 });
 
 test('it ends with the verdict, after steps, hosts and tables', () => {
-  const text = terminal(report(), 'never');
+  const text = runLog(report(), 'never');
   expect(text).toContain('done      restart starrocks-be on 10.88.0.11 (12s): be.conf differs\n');
   expect(text).toContain('10.88.0.11  applied        starrocks-be: restart\n10.88.0.12  unchanged\n');
   expect(text).toContain('| 10.88.0.13_9010_1795437612987 | 10.88.0.13 | 9010 ');
@@ -47,7 +47,7 @@ test('it ends with the verdict, after steps, hosts and tables', () => {
 });
 
 test('findings and problems tell where, what and what to do', () => {
-  const text = terminal(
+  const text = runLog(
     report({
       findings: [
         {
@@ -70,25 +70,25 @@ test('findings and problems tell where, what and what to do', () => {
 test('a plan says which rows it leads to, and a run that did something leaves them to its tables', () => {
   const rows = { changes: [{ row: 'BE 10.88.0.14:9050', before: null, after: 'backend' }], unchanged: 6 };
   const bar = { host: '10.88.0.14', service: 'starrocks-be', action: 'add', from: 0, to: 16 } as const;
-  const planned = terminal(report({ rows, timeline: [bar] }), 'never');
+  const planned = runLog(report({ rows, timeline: [bar] }), 'never');
   expect(planned).toContain(
     'Rows of the cluster, before and after:\nBE 10.88.0.14:9050: no row → backend\n6 rows stay as before.\n',
   );
-  expect(terminal(report({ rows }), 'never')).not.toContain('Rows of the cluster');
+  expect(runLog(report({ rows }), 'never')).not.toContain('Rows of the cluster');
 });
 
 test('colour is there when asked for, and never otherwise', () => {
-  expect(terminal(report(), 'always')).toContain('\u001b[32manalytics changed');
-  expect(terminal(report(), 'never')).not.toContain('\u001b');
+  expect(runLog(report(), 'always')).toContain('\u001b[32manalytics changed');
+  expect(runLog(report(), 'never')).not.toContain('\u001b');
 });
 
 test.each(['\u001b[2Jgone', 'a\rb', 'a\nb', '\u0007', '\u009b31m', '\u202eexe.txt'])(
   '%j cannot act on the terminal',
   text => {
-    const shown = terminal(hostile(text), 'never');
+    const shown = runLog(hostile(text), 'never');
     // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what must be gone
     expect(shown).not.toMatch(/[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u202a-\u202e]/);
-    expect(shown.split('\n').length).toBe(terminal(hostile('plain'), 'never').split('\n').length);
+    expect(shown.split('\n').length).toBe(runLog(hostile('plain'), 'never').split('\n').length);
   },
 );
 
@@ -107,7 +107,7 @@ test('a plan says what each wave takes away and what is left', () => {
       { ...wave, title: 'restart BEs', impact },
     ],
   });
-  expect(terminal(planned, 'never')).toContain(
+  expect(runLog(planned, 'never')).toContain(
     [
       'Down during each step, and what is left:',
       'restart BEs: 10.88.0.11/starrocks-be; 1 BE away, 2 of 3 replicas left; One more BE down could stop writes.',
@@ -116,12 +116,12 @@ test('a plan says what each wave takes away and what is left', () => {
       'CREATE TABLE fails.',
     ].join('\n'),
   );
-  expect(terminal(report(), 'never')).not.toContain('what is left');
+  expect(runLog(report(), 'never')).not.toContain('what is left');
 });
 
 test('the monitoring has a row for each tool, with the address to open', () => {
   const tools = [{ Monitoring: 'grafana', URL: 'http://10.88.0.13:3000', State: 'answers' }];
-  expect(terminal(report({ tools }), 'never')).toContain('| grafana    | http://10.88.0.13:3000 | answers |');
-  expect(summary(report({ tools }))).toContain('| grafana | http&#58;//10.88.0.13:3000 | answers |');
-  expect(terminal(report(), 'never')).not.toContain('Monitoring');
+  expect(runLog(report({ tools }), 'never')).toContain('| grafana    | http://10.88.0.13:3000 | answers |');
+  expect(jobSummary(report({ tools }))).toContain('| grafana | http&#58;//10.88.0.13:3000 | answers |');
+  expect(runLog(report(), 'never')).not.toContain('Monitoring');
 });

@@ -1,38 +1,38 @@
 import { expect, test } from 'vitest';
-import { publishDrift } from '#deploy/action/drift.ts';
-import { exitCode } from '#deploy/cli/terminal-options.ts';
-import { annotations } from '#deploy/report/annotations.ts';
-import { drifts } from '#deploy/report/drift-issue.ts';
-import { summary } from '#deploy/report/summary.ts';
-import { terminal } from '#deploy/report/terminal.ts';
-import { duration, hasChanges, verdict } from '#deploy/report/verdict.ts';
+import { publishDriftIssue } from '#deploy/action/drift.ts';
+import { exitCodeOfReport } from '#deploy/cli/terminal-options.ts';
+import { runAnnotations } from '#deploy/report/annotations.ts';
+import { driftRows } from '#deploy/report/drift-issue.ts';
+import { jobSummary } from '#deploy/report/summary.ts';
+import { runLog } from '#deploy/report/terminal.ts';
+import { durationText, hasChanges, runVerdict } from '#deploy/report/verdict.ts';
 import { report } from './sample.ts';
 
 const hosts = (...outcomes: ('failed' | 'not-reached' | 'applied' | 'planned')[]) =>
   outcomes.map((outcome, at) => ({ address: `10.88.0.${at}`, outcome, why: '', services: [] }));
 
 test('a run in one sentence', () => {
-  expect(verdict(report({ outcome: 'unchanged' }))).toBe('analytics is as declared. All 3 FEs and 3 BEs run.');
+  expect(runVerdict(report({ outcome: 'unchanged' }))).toBe('analytics is as declared. All 3 FEs and 3 BEs run.');
   const headline = 'restarts 1 BE (load_tracking_url_ttl 1 → 2)';
   const planned = { outcome: 'differs', steps: [], headline } as const;
-  expect(verdict(report({ mode: 'plan', ...planned }))).toBe(`analytics: ${headline}.`);
+  expect(runVerdict(report({ mode: 'plan', ...planned }))).toBe(`analytics: ${headline}.`);
   const problems = [{ code: 'E_X' as const, host: '10.88.0.1', step: null, message: 'It is down.', hint: 'Start it.' }];
-  expect(verdict(report({ outcome: 'refused', problems }))).toBe(
+  expect(runVerdict(report({ outcome: 'refused', problems }))).toBe(
     'analytics: deploy refused, nothing was changed: 10.88.0.1: It is down.',
   );
-  expect(verdict(report({ outcome: 'failed', problems, hosts: hosts('failed', 'not-reached', 'failed') }))).toBe(
+  expect(runVerdict(report({ outcome: 'failed', problems, hosts: hosts('failed', 'not-reached', 'failed') }))).toBe(
     'analytics: deploy failed on 10.88.0.1: It is down.',
   );
 });
 
 test('a look at a cluster that a run changes says so, and the drift issue is left as it is', async () => {
   const locked = report({ mode: 'drift', outcome: 'locked' });
-  expect(verdict(locked)).toBe('analytics was not checked: another run is changing it.');
+  expect(runVerdict(locked)).toBe('analytics was not checked: another run is changing it.');
   const nobody = { GITHUB_REPOSITORY: 'acme/infra', GITHUB_API_URL: 'http://127.0.0.1:1' };
-  expect(await publishDrift(locked, 'token', nobody)).toBe(
+  expect(await publishDriftIssue(locked, 'token', nobody)).toBe(
     'The issue was not updated, because another run is changing the cluster.',
   );
-  expect(await publishDrift(report({ mode: 'drift', outcome: 'failed' }), 'token', nobody)).toBe(
+  expect(await publishDriftIssue(report({ mode: 'drift', outcome: 'failed' }), 'token', nobody)).toBe(
     'The issue was not updated, because the cluster could not be checked.',
   );
 });
@@ -43,31 +43,33 @@ test('a failure that only verify found tells the first error', () => {
     { kind: 'silent', severity: 'warning', ...finding, node: 'x' },
     { kind: 'no-leader', severity: 'error', ...finding },
   ] as const;
-  expect(verdict(report({ outcome: 'failed', findings }))).toContain('The cluster: expected one leader, found none.');
+  expect(runVerdict(report({ outcome: 'failed', findings }))).toContain(
+    'The cluster: expected one leader, found none.',
+  );
 });
 
 test('durations', () => {
-  expect([400, 9999, 12_345, 59_999, 65_000, 3_600_000].map(duration)).toEqual([
+  expect([400, 9999, 12_345, 59_999, 65_000, 3_600_000].map(durationText)).toEqual([
     ...['0.4s', '9.9s', '12s', '59s', '1m 05s', '60m 00s'],
   ]);
-  expect(duration(Number.NaN)).toBe('');
+  expect(durationText(Number.NaN)).toBe('');
 });
 
 test('a deploy to some hosts does not call the others as declared', () => {
   const elsewhere = ['10.88.0.12', '10.88.0.13'];
   const others = 'Not yet as declared: 10.88.0.12, 10.88.0.13. A deploy without --hosts and --service changes them.';
-  expect(verdict(report({ outcome: 'unchanged', elsewhere }))).toBe(
+  expect(runVerdict(report({ outcome: 'unchanged', elsewhere }))).toBe(
     `analytics: nothing to do on the chosen hosts. ${others}`,
   );
-  expect(verdict(report({ elsewhere }))).toBe(
+  expect(runVerdict(report({ elsewhere }))).toBe(
     `analytics changed on 1 of 3 hosts, which are now as declared. ${others}`,
   );
   const many = Array.from({ length: 30 }, (_, at) => `10.88.1.${at}`);
-  expect(verdict(report({ elsewhere: many }))).toContain('10.88.1.4 and 25 more.');
+  expect(runVerdict(report({ elsewhere: many }))).toContain('10.88.1.4 and 25 more.');
 });
 
 test('a stop says what the next deploy does', () => {
-  expect(verdict(report({ mode: 'stop' }))).toBe(
+  expect(runVerdict(report({ mode: 'stop' }))).toBe(
     'analytics: stop done, 1 step on 1 host. The next deploy starts what was stopped; `maintenance: true` at a host in cluster.yaml keeps it down.',
   );
 });
@@ -80,20 +82,20 @@ test('a deploy that leaves something for later says so, what for, and whether th
   const left = '2 changes are left for later: Restarting 10.88.0.11 causes an outage.';
   const done = report({ outcome: 'differs', waiting });
   const idle = report({ outcome: 'differs', waiting, steps: [], hosts: [] });
-  expect([done, idle].map(verdict)).toEqual([
+  expect([done, idle].map(runVerdict)).toEqual([
     `analytics changed on 1 of 3 hosts. ${left}`,
     `analytics: nothing can be done now. ${left}`,
   ]);
   expect([done, idle].map(hasChanges)).toEqual([true, false]);
-  expect(exitCode(idle)).toBe(2);
-  expect(terminal(idle, 'never')).toContain(
+  expect(exitCodeOfReport(idle)).toBe(2);
+  expect(runLog(idle, 'never')).toContain(
     'left for later: E_OUTAGE Restarting 10.88.0.11 causes an outage. The same on 10.88.0.12.\n    Allow it.\n',
   );
-  expect(summary(idle)).toContain(
+  expect(jobSummary(idle)).toContain(
     '> `E_OUTAGE` Restarting 10.88.0.11 causes an outage. The same on 10.88.0.12. Allow it.',
   );
-  expect(annotations(idle)).toMatchObject([{ level: 'warning', title: 'E_OUTAGE, left for later' }]);
-  expect(drifts(idle).map(({ where, name }) => [where, name])).toEqual([
+  expect(runAnnotations(idle)).toMatchObject([{ level: 'warning', title: 'E_OUTAGE, left for later' }]);
+  expect(driftRows(idle).map(({ where, name }) => [where, name])).toEqual([
     ['10.88.0.11', 'left for later: E_OUTAGE'],
     ['10.88.0.12', 'left for later: E_OUTAGE'],
   ]);

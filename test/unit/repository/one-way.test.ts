@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { oneWay } from '#deploy/repository/one-way.ts';
+import { findDowngradeBlockers } from '#deploy/repository/one-way.ts';
 import { cluster, deployed } from '../plan/worlds.ts';
 import { gitIn } from './git-in.ts';
 
@@ -30,7 +30,7 @@ async function found(from: string, to: string, value = 'false'): Promise<readonl
   asked.length = 0;
   const [before, after] = [from, to].map(version => cluster([{}], { version }));
   if (before === undefined || after === undefined) throw new Error('two releases');
-  return oneWay(join(folder, 'generated'), after, deployed(before), async names => {
+  return findDowngradeBlockers(join(folder, 'generated'), after, deployed(before), async names => {
     asked.push(names);
     return names.map(name => [name, value]);
   });

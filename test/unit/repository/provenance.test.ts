@@ -3,8 +3,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { checkSuccession, headOfMain, type Provenance, provenance } from '#deploy/repository/provenance.ts';
-import type { Marker } from '#deploy/world/world.ts';
+import {
+  checkMayReplaceDeployment,
+  headOfMain,
+  type Provenance,
+  readProvenance,
+} from '#deploy/repository/provenance.ts';
+import type { DeployMarker } from '#deploy/world/world.ts';
 import { GitHubServer } from '../../github/server.ts';
 import { problemOf } from '../problem-of.ts';
 import { gitIn } from './git-in.ts';
@@ -37,15 +42,15 @@ const ours = (commit: string, repository = 'acme/analytics'): Provenance => ({
   run: 'https://github.com/acme/analytics/actions/runs/9',
   actor: 'ada',
 });
-const left = (commit: string, repository = 'acme/analytics'): Marker => ({
+const left = (commit: string, repository = 'acme/analytics'): DeployMarker => ({
   cluster: 'analytics',
   repository,
   commit,
   run: 'https://github.com/acme/analytics/actions/runs/8',
   time: '2026-01-02T03:04:05.000Z',
 });
-const check = (by: Provenance, marker: Marker, head: string | null = null) =>
-  checkSuccession(clone, by, '10.0.0.1', marker, async () => head);
+const check = (by: Provenance, marker: DeployMarker, head: string | null = null) =>
+  checkMayReplaceDeployment(clone, by, '10.0.0.1', marker, async () => head);
 
 describe('a machine', () => {
   it('that another repository deployed is refused, with the way out', async () => {
@@ -95,7 +100,7 @@ describe('a machine', () => {
 
   it('of an ancestor is no reason to ask anybody for the head', async () => {
     const never = () => Promise.reject(new Error('asked'));
-    await checkSuccession(clone, ours(commits.second), '10.0.0.1', left(commits.first), never);
+    await checkMayReplaceDeployment(clone, ours(commits.second), '10.0.0.1', left(commits.first), never);
   });
 
   it('that was deployed outside git, or is now, says nothing of its history', async () => {
@@ -131,7 +136,7 @@ describe('the head of main', () => {
 
 it('a deploy from a terminal knows whether its files are committed, and minds no others', async () => {
   const file = join(clone, 'cluster.yaml');
-  const uncommitted = async () => (await provenance(clone, { USER: 'ada' }, [file])).uncommitted;
+  const uncommitted = async () => (await readProvenance(clone, { USER: 'ada' }, [file])).uncommitted;
   writeFileSync(join(clone, 'notes.txt'), 'a draft');
   expect(await uncommitted()).toBe(false);
   writeFileSync(file, 'cluster: analytics');

@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { comment, commentMarker, failedComment } from '#deploy/report/comment.ts';
-import { page } from '#deploy/report/markdown.ts';
-import { review } from '#deploy/review/review.ts';
+import { failedPlanComment, planComment, planCommentMarker } from '#deploy/report/comment.ts';
+import { markdownPage } from '#deploy/report/markdown.ts';
+import { reviewChange } from '#deploy/review/review.ts';
 import { hostileReview, hostileTexts } from './hostile.ts';
 import { sides, three, yaml } from './sides.ts';
 
 const context = { commit: 'a'.repeat(40), base: 'b'.repeat(40) };
-const grown = review(
+const grown = reviewChange(
   sides(
     yaml(three),
     yaml([...three, '192.168.1.13'], 'defaults: { be_conf: { load_process_max_memory_limit_percent: "5" } }\n'),
@@ -15,11 +15,11 @@ const grown = review(
 );
 
 describe('the comment', () => {
-  const text = comment(grown, context);
+  const text = planComment(grown, context);
 
   it('begins with its marker and the headline', () => {
     expect(text.split('\n').slice(0, 2)).toEqual([
-      commentMarker('analytics'),
+      planCommentMarker('analytics'),
       '## 📝 analytics: adds 192.168.1.13 as FE follower and BE; restarts 3 BEs (load&#95;process&#95;max&#95;memory&#95;limit&#95;percent = 5)',
     ]);
   });
@@ -59,9 +59,9 @@ describe('the comment', () => {
   });
 
   it('is one line when nothing changes', () => {
-    const same = review(sides(yaml(three), yaml(three)));
-    expect(comment(same, context)).toBe(
-      `${commentMarker('analytics')}\n✅ **analytics: changes nothing on any machine** <sub>For commit aaaaaaaaaaaa.</sub>\n`,
+    const same = reviewChange(sides(yaml(three), yaml(three)));
+    expect(planComment(same, context)).toBe(
+      `${planCommentMarker('analytics')}\n✅ **analytics: changes nothing on any machine** <sub>For commit aaaaaaaaaaaa.</sub>\n`,
     );
   });
 
@@ -70,7 +70,7 @@ describe('the comment', () => {
       ...grown,
       problems: [{ code: 'E_OUTAGE' as const, host: null, step: null, message: 'No.', hint: 'Wait.' }],
     };
-    const lines = comment(refused, context).split('\n');
+    const lines = planComment(refused, context).split('\n');
     expect(lines.slice(5, 8)).toEqual([
       '> [!CAUTION]',
       '> **A deploy would refuse this.**  ',
@@ -83,7 +83,7 @@ describe('the comment', () => {
       ...{ code: 'E_OUTAGE' as const, host, step: 'plan', hint: 'Allow it.' },
       message: `Restarting starrocks-be on ${host} causes an outage.`,
     }));
-    const text = comment({ ...grown, waiting }, context);
+    const text = planComment({ ...grown, waiting }, context);
     expect(text).toContain(
       [
         '> [!WARNING]',
@@ -99,7 +99,7 @@ describe('the comment', () => {
       ...{ code: 'E_FE_PORT_MOVED' as const, host, step: 'plan', hint: 'Put the old port back.' },
       message: `The FE of ${host} is registered with http_port 8030.`,
     });
-    const text = comment({ ...grown, problems: three.map(moved) }, context);
+    const text = planComment({ ...grown, problems: three.map(moved) }, context);
     expect(text.match(/E_FE_PORT_MOVED/g)).toHaveLength(1);
     expect(text).toContain(' The same on 192.168.1.11–12. ');
   });
@@ -108,8 +108,8 @@ describe('the comment', () => {
     const many = Array.from({ length: 300 }, (_, at) => `10.0.${Math.floor(at / 250)}.${(at % 250) + 1}`);
     const big = (conf: string) =>
       `cluster: analytics\nstarrocks: { version: 3.3.18 }\nmaster_host: 10.0.0.1\ndefaults: { fe: none${conf} }\nhosts:\n${many.map((host, at) => (at < 3 ? `  - { address: ${host}, fe: follower }\n` : `  - ${host}\n`)).join('')}`;
-    const all = review(sides(big(''), big(', be_conf: { load_process_max_memory_limit_percent: "5" }')));
-    const short = comment(all, context);
+    const all = reviewChange(sides(big(''), big(', be_conf: { load_process_max_memory_limit_percent: "5" }')));
+    const short = planComment(all, context);
     expect(short.length).toBeLessThanOrEqual(5000);
     expect(short).toContain('**restart 300 BEs, one at a time**');
     expect(short).toContain('10.0.0.1&#8288;–&#8288;250, 10.0.1.1&#8288;–&#8288;50');
@@ -121,7 +121,7 @@ describe('the comment', () => {
       hosts: ['10.0.0.1'],
       diff: `+${'x'.repeat(at === 0 ? 100_000 : 100)}`,
     }));
-    const text = comment({ ...grown, changes }, context);
+    const text = planComment({ ...grown, changes }, context);
     expect(text.length).toBeLessThanOrEqual(65_536);
     const shown = text.match(/<details><summary><code>/g)?.length ?? 0;
     expect(shown).toBeGreaterThan(200);
@@ -140,13 +140,13 @@ describe('the comment', () => {
     });
     fc.assert(
       fc.property(fc.array(section, { maxLength: 60 }), fc.integer({ min: 200, max: 5000 }), (sections, limit) => {
-        const text = page(sections, limit, 'the summary has all');
+        const text = markdownPage(sections, limit, 'the summary has all');
         expect(Buffer.byteLength(text)).toBeLessThanOrEqual(limit);
         const lines = sections.reduce(
           (sum, { before, body, after }) => sum + before.length + body.length + after.length,
           0,
         );
-        if (Buffer.byteLength(page(sections, 1e9, '')) > limit && lines > 0)
+        if (Buffer.byteLength(markdownPage(sections, 1e9, '')) > limit && lines > 0)
           expect(text.includes('the summary has all') || sections.some(one => one.body.length === 0)).toBe(true);
       }),
       { numRuns: 200 },
@@ -187,7 +187,7 @@ function acts(text: string): string[] {
 
 describe('text of others in the comment', () => {
   it.each(hostileTexts.map(text => [JSON.stringify(text.slice(0, 40)), text]))('acts on nobody: %s', (_name, text) => {
-    const told = comment(hostileReview(grown, text), { ...context, warnings: [text] });
+    const told = planComment(hostileReview(grown, text), { ...context, warnings: [text] });
     expect(acts(told)).toEqual([]);
     expect(told.length).toBeLessThanOrEqual(65_536);
   });
@@ -196,10 +196,10 @@ describe('text of others in the comment', () => {
     'acts on nobody when there is no plan: %s',
     (_name, text) => {
       const problem = { code: 'E_BASE' as const, host: null, step: null, message: text, hint: text };
-      const told = failedComment('analytics', problem, text);
+      const told = failedPlanComment('analytics', problem, text);
       expect(acts(told)).toEqual([]);
       expect(told.split('\n').length).toBe(
-        failedComment('analytics', { ...problem, message: '', hint: '' }, '').split('\n').length,
+        failedPlanComment('analytics', { ...problem, message: '', hint: '' }, '').split('\n').length,
       );
       expect(told.length).toBeLessThanOrEqual(65_536);
     },
@@ -225,7 +225,7 @@ describe('text of others in the comment', () => {
     );
     fc.assert(
       fc.property(fc.array(pieces, { maxLength: 12 }), parts => {
-        expect(acts(comment(hostileReview(grown, parts.join('')), context))).toEqual([]);
+        expect(acts(planComment(hostileReview(grown, parts.join('')), context))).toEqual([]);
       }),
       { numRuns: 200 },
     );
@@ -234,8 +234,9 @@ describe('text of others in the comment', () => {
   it('cannot draw: mermaid gets letters, digits and dots', () => {
     for (const text of hostileTexts) {
       const drawing =
-        /```mermaid\n([\s\S]*?)\n```/.exec(comment(hostileReview(grown, text.slice(0, 500)), context, 10 ** 7))?.[1] ??
-        '';
+        /```mermaid\n([\s\S]*?)\n```/.exec(
+          planComment(hostileReview(grown, text.slice(0, 500)), context, 10 ** 7),
+        )?.[1] ?? '';
       const labels = [...drawing.matchAll(/h\d+\["(.*)"\]/g)].map(match => match[1] ?? '');
       expect(labels.length).toBe(4);
       expect(labels.join('').replaceAll('<br/>', '')).toMatch(/^[A-Za-z0-9 .,:-]*$/);

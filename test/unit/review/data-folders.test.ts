@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { dataFolders } from '#deploy/review/data-folders.ts';
+import { describeDataFolders } from '#deploy/review/data-folders.ts';
 import { cluster, emptyMachine } from '../plan/worlds.ts';
 
 const on = (mount: string | undefined, gb: number) => (_: string) => ({
@@ -22,5 +22,5 @@ it.each([
   ['a machine that tells no disk', [{}], on(undefined, 30), '/opt/starrocks-ha/data (30 GB free, or more)'],
   ['a machine that nobody saw', [{}], () => undefined, '/opt/starrocks-ha/data'],
 ])('says where the data goes on %s', (_, sketches, machineAt, says) => {
-  expect(dataFolders(cluster(sketches).hosts, machineAt)).toEqual([`Data goes to ${says}. ${later}`]);
+  expect(describeDataFolders(cluster(sketches).hosts, machineAt)).toEqual([`Data goes to ${says}. ${later}`]);
 });

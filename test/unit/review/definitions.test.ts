@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { review } from '#deploy/review/review.ts';
-import { changedDefinitions } from '#deploy/world/changed-definitions.ts';
+import { reviewChange } from '#deploy/review/review.ts';
+import { describeDefinitionChanges } from '#deploy/world/changed-definitions.ts';
 import { side, sides, three, yaml } from './sides.ts';
 
 const headline = (before: string, after: string): string =>
-  review(sides(yaml(three, `defaults: { ${before} }\n`), yaml(three, `defaults: { ${after} }\n`))).headline;
+  reviewChange(sides(yaml(three, `defaults: { ${before} }\n`), yaml(three, `defaults: { ${after} }\n`))).headline;
 
 it.each([
   ['fe_env: { FLAG: "true" }', 'fe_env: { FLAG: "True" }', 'restarts 3 FEs (FLAG true → True)'],
@@ -22,13 +22,13 @@ describe('a variable that is `True` now and was `true`', () => {
 
   it('names the line that avoids the restart after an update from 0.2.0', () => {
     const baseFiles = new Map([...change.baseFiles].filter(([path]) => path !== 'digests.txt'));
-    expect(review({ ...change, baseFiles }).dangers.filter(text => text.includes('FLAG'))).toEqual([
+    expect(reviewChange({ ...change, baseFiles }).dangers.filter(text => text.includes('FLAG'))).toEqual([
       'The earlier release read `FLAG: True` as `true`. To avoid the restart, write `FLAG: "true"` in cluster.yaml and compile again.',
     ]);
   });
 
   it('needs no warning after an edit', () => {
-    expect(review(change).dangers.join()).not.toContain('FLAG');
+    expect(reviewChange(change).dangers.join()).not.toContain('FLAG');
   });
 });
 
@@ -48,5 +48,5 @@ it.each([
   const { json, files } = side(yaml(three, 'defaults: { fe_env: { FLAG: "True", TZ: UTC } }\n'));
   const wanted = (address: string, path: string) => files.get(`hosts/${address}/${path}`);
   const now = (address: string, path: string) => (path === '.env' ? wanted(address, path) : compose);
-  expect(changedDefinitions(json.hosts.slice(0, 1), { now, wanted })).toEqual(changes);
+  expect(describeDefinitionChanges(json.hosts.slice(0, 1), { now, wanted })).toEqual(changes);
 });

@@ -1,15 +1,15 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { CHANGES, type Change } from '#compiler/emit/next-restart.ts';
-import { review } from '#deploy/review/review.ts';
-import type { Sides } from '#deploy/review/sides.ts';
+import { CONTAINER_CHANGES, type ContainerChange } from '#compiler/emit/next-restart.ts';
+import { reviewChange } from '#deploy/review/review.ts';
+import type { BaseAndHead } from '#deploy/review/sides.ts';
 import { sides, three, yaml } from './sides.ts';
 
-const changes = CHANGES as Change[];
-const real = [...CHANGES];
+const changes = CONTAINER_CHANGES as ContainerChange[];
+const real = [...CONTAINER_CHANGES];
 afterEach(() => void changes.splice(0, changes.length, ...real));
 
 /** An update of the program, from a release that knew no change but `knew`. */
-function updated(knew: string, ...added: readonly Change[]): Sides {
+function updated(knew: string, ...added: readonly ContainerChange[]): BaseAndHead {
   const before = sides(null, yaml(three));
   const older = [...before.headFiles].map(([path, text]): [string, string] => [
     path,
@@ -25,17 +25,17 @@ function updated(knew: string, ...added: readonly Change[]): Sides {
 describe('after an update of the program, a review', () => {
   it('says what nodes take over at their next restart', () => {
     const brings = 'better JVM options';
-    const { headline } = review(updated(real[0]?.release ?? '', { release: '0.9.0', kind: 'fe', brings }));
+    const { headline } = reviewChange(updated(real[0]?.release ?? '', { release: '0.9.0', kind: 'fe', brings }));
     expect(headline).toBe(`changes nothing on any machine; 3 FEs take over ${brings} at their next restart`);
   });
 
   it('says nothing of releases that the repository had already', () => {
-    expect(review(updated(real[0]?.release ?? '')).headline).toBe('changes nothing on any machine');
+    expect(reviewChange(updated(real[0]?.release ?? '')).headline).toBe('changes nothing on any machine');
   });
 
   it('says why nodes must restart, where a release cannot wait', () => {
     const restarts = 'they leak passwords into their logs';
-    const { headline, waves } = review(
+    const { headline, waves } = reviewChange(
       updated(real[0]?.release ?? '', { release: '0.9.0', kind: 'fe', brings: 'safe logs', restarts }),
     );
     expect(headline).toBe(`restarts 3 FEs (${restarts})`);

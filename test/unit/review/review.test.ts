@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { comment } from '#deploy/report/comment.ts';
-import { escaped } from '#deploy/report/markdown.ts';
-import { review } from '#deploy/review/review.ts';
+import { planComment } from '#deploy/report/comment.ts';
+import { escapeMarkdown } from '#deploy/report/markdown.ts';
+import { reviewChange } from '#deploy/review/review.ts';
 import { sides, three, yaml } from './sides.ts';
 
-const headlineOf = (base: string | null, head: string): string => review(sides(base, head)).headline;
+const headlineOf = (base: string | null, head: string): string => reviewChange(sides(base, head)).headline;
 
 describe('the headline', () => {
   const base = yaml(three);
@@ -149,37 +149,37 @@ describe('settings that stand in no file of a machine', () => {
     ],
     ['timeouts.drain', yaml(three), yaml(three, 'timeouts: { drain: 60 }\n'), [], '300 s', '60 s', null],
   ])('%s: a pull request that changes only this is told about it', (name, before, after, hosts, was, is, danger) => {
-    const found = review(sides(before, after));
+    const found = reviewChange(sides(before, after));
     expect(found.settings).toEqual([
       { name, hosts, before: was, after: is, danger: danger === null ? null : expect.stringMatching(danger) },
     ]);
     expect([found.nothing, found.waves, found.changes]).toEqual([false, [], []]);
     expect(found.headline).toBe('changes 1 setting of the deploy; restarts no node');
     expect(found.dangers.length).toBe(danger === null ? 0 : 1);
-    const text = comment(found, { commit: 'a'.repeat(40), base: 'b'.repeat(40) });
+    const text = planComment(found, { commit: 'a'.repeat(40), base: 'b'.repeat(40) });
     expect(text).not.toContain('✅');
     expect(text).toContain(
-      `| \`${name}\` | ${hosts.length === 0 ? 'all' : hosts.join()} | ${escaped(was)} | ${escaped(is)} |`,
+      `| \`${name}\` | ${hosts.length === 0 ? 'all' : hosts.join()} | ${escapeMarkdown(was)} | ${escapeMarkdown(is)} |`,
     );
     expect(text.includes('> [!WARNING]')).toBe(danger !== null);
   });
 
   it('are told once for many machines', () => {
     const all = (user: string) => yaml(three, `defaults: { ssh: { user: ${user} } }\n`);
-    expect(review(sides(all('ada'), all('bob'))).settings.map(({ name, hosts }) => [name, hosts])).toEqual([
+    expect(reviewChange(sides(all('ada'), all('bob'))).settings.map(({ name, hosts }) => [name, hosts])).toEqual([
       ['ssh.user', three],
     ]);
   });
 
   it('are no news of a machine that is new, nor of a cluster that is founded', () => {
-    expect(review(sides(yaml(three), yaml([...three, '192.168.1.13']))).settings).toEqual([]);
-    expect(review(sides(null, yaml(three, 'allow_outage: true\n'))).settings).toEqual([]);
+    expect(reviewChange(sides(yaml(three), yaml([...three, '192.168.1.13']))).settings).toEqual([]);
+    expect(reviewChange(sides(null, yaml(three, 'allow_outage: true\n'))).settings).toEqual([]);
   });
 });
 
 describe('a review', () => {
   it('warns of tablets that have to move, also where the machine stays', () => {
-    const { dangers } = review(
+    const { dangers } = reviewChange(
       sides(yaml([...three, '192.168.1.13']), yaml([...three, '{ address: 192.168.1.13, be: none }'])),
     );
     expect(dangers).toMatchSnapshot();
@@ -188,12 +188,12 @@ describe('a review', () => {
   it('says what is lost during an outage, not what one more failure would lose', () => {
     const alone = 'default_replication_num: 1\nallow_outage: true\n';
     const changed = `${alone}defaults: { fe_conf: { qe_max_connection: "2048" }, be_conf: { load_process_max_memory_limit_percent: "5" } }\n`;
-    const { waves } = review(sides(yaml(['192.168.1.10'], alone), yaml(['192.168.1.10'], changed)));
+    const { waves } = reviewChange(sides(yaml(['192.168.1.10'], alone), yaml(['192.168.1.10'], changed)));
     expect(waves.flatMap(wave => wave.impact?.next_failure ?? [])).toMatchSnapshot();
   });
 
   it('tells for each machine what happens, and which are left alone', () => {
-    const { hosts } = review(sides(yaml(three), yaml([...three, '192.168.1.13'])));
+    const { hosts } = reviewChange(sides(yaml(three), yaml([...three, '192.168.1.13'])));
     const ports = 'FE 8030 9020 9030 9010; BE 9060 8040 9050 8060 9070';
     expect(hosts.map(one => [one.address, one.change, one.role, one.ports, one.what])).toEqual([
       ['192.168.1.10', 'unchanged', 'FE follower, BE', ports, []],
@@ -211,24 +211,24 @@ describe('a review', () => {
 
   it('says beforehand that StarRocks takes a setting while it runs', () => {
     const conf = (ms: number) => yaml(three, `defaults: { fe_conf: { qe_slow_log_ms: ${ms} } }\n`);
-    expect(review(sides(conf(4000), conf(3000))).headline).toBe(
+    expect(reviewChange(sides(conf(4000), conf(3000))).headline).toBe(
       'sets qe_slow_log_ms 4000 → 3000 live on 3 FEs; restarts no node',
     );
   });
 
   it('warns of the leader, and of an outage that cluster.yaml allows', () => {
     const conf = 'defaults: { fe_conf: { qe_max_connection: "1000" } }\n';
-    expect(review(sides(yaml(three), yaml(three, conf))).dangers).toMatchSnapshot();
+    expect(reviewChange(sides(yaml(three), yaml(three, conf))).dangers).toMatchSnapshot();
     const one = ['192.168.1.10'];
     const alone = 'default_replication_num: 1\nallow_outage: true\n';
-    expect(review(sides(yaml(one, alone), yaml(one, `${alone}${conf}`))).dangers).toEqual([
+    expect(reviewChange(sides(yaml(one, alone), yaml(one, `${alone}${conf}`))).dangers).toEqual([
       expect.stringContaining('causes an outage of the whole cluster'),
     ]);
   });
 
   describe('refuses only what the change itself makes impossible', () => {
     const codes = (base: string, head: string) => {
-      const { problems, waiting, nothing, headline } = review(sides(base, head));
+      const { problems, waiting, nothing, headline } = reviewChange(sides(base, head));
       return { refused: problems.map(one => one.code), later: waiting.map(one => one.code), nothing, headline };
     };
     const conf = 'defaults: { fe_conf: { qe_max_connection: "1000" } }\n';
@@ -264,7 +264,7 @@ describe('a review', () => {
 
   it('leaves a machine in maintenance alone', () => {
     const resting = yaml(['192.168.1.10', '192.168.1.11', '{ address: 192.168.1.12, maintenance: true }']);
-    const { hosts } = review(sides(yaml(three), resting));
+    const { hosts } = reviewChange(sides(yaml(three), resting));
     expect(hosts.map(host => host.change)).toEqual(['unchanged', 'unchanged', 'maintenance']);
   });
 
@@ -272,7 +272,7 @@ describe('a review', () => {
     const many = Array.from({ length: 30 }, (_, at) => `10.0.0.${at + 1}`);
     const text = (conf: string) =>
       `cluster: analytics\nstarrocks: { version: 3.3.18 }\nmaster_host: 10.0.0.1\ndefaults: { fe: none${conf} }\nhosts:\n${many.map((host, at) => (at < 3 ? `  - { address: ${host}, fe: follower }\n` : `  - ${host}\n`)).join('')}`;
-    const { changes, waves } = review(
+    const { changes, waves } = reviewChange(
       sides(text(''), text(', be_conf: { load_process_max_memory_limit_percent: "5" }')),
     );
     expect(changes.map(({ path, hosts }) => [path, hosts.length])).toEqual([['conf/be/be.conf', 30]]);

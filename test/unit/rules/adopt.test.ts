@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
-import type { Request } from '#deploy/world/situation.ts';
+import type { RunRequest } from '#deploy/world/situation.ts';
 import { stepTitle } from '#deploy/world/step.ts';
-import { type HandMade, unknown, type World } from '#deploy/world/world.ts';
+import { type HandMadeContainer, unknown, type World } from '#deploy/world/world.ts';
 import { cluster, deployed, everything, stopped, withMachine, withRows } from '../plan/worlds.ts';
 
 const desired = cluster([{}, {}, {}]);
-const adopt: Request = { ...everything, intent: 'adopt' };
+const adopt: RunRequest = { ...everything, intent: 'adopt' };
 
 /** The cluster as a person would have made it: the same containers, without our labels and files. */
-function byHand(change: (hand: HandMade) => HandMade = hand => hand): World {
+function byHand(change: (hand: HandMadeContainer) => HandMadeContainer = hand => hand): World {
   let world = deployed(desired);
   for (const { address } of desired.hosts) {
     world = withMachine(world, address, machine => ({
@@ -66,7 +66,7 @@ describe('adopt', () => {
     expect(makePlan(desired, before, everything).problems[0]?.code).toBe('E_FOREIGN_STARROCKS');
   });
 
-  it.each<[string, string, (hand: HandMade) => HandMade]>([
+  it.each<[string, string, (hand: HandMadeContainer) => HandMadeContainer]>([
     ['its image', 'its image is other:1', hand => ({ ...hand, image: 'other:1' })],
     ['its network', 'its network is bridge', hand => ({ ...hand, network: 'bridge' })],
     ['where its data lies', 'instead of /opt/starrocks-ha/data', hand => ({ ...hand, mounts: {} })],

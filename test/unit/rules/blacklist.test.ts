@@ -1,17 +1,17 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { impacts } from '#deploy/plan/impact.ts';
-import { next } from '#deploy/plan/next.ts';
+import { waveImpacts } from '#deploy/plan/impact.ts';
+import { decideNext } from '#deploy/plan/next.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { explore } from '#deploy/prove/explore.ts';
-import { violations } from '#deploy/prove/invariants.ts';
+import { exploreStates } from '#deploy/prove/explore.ts';
+import { invariantViolations } from '#deploy/prove/invariants.ts';
 import type { StepRecord } from '#deploy/run/contract.ts';
 import { withFoldedReadmissions } from '#deploy/run/folded-steps.ts';
-import { newState } from '#deploy/run/run-state.ts';
-import { verify } from '#deploy/verify/verify.ts';
+import { newRunState } from '#deploy/run/run-state.ts';
+import { verifyCluster } from '#deploy/verify/verify.ts';
 import { withBlacklistEntry } from '#deploy/world/blacklists.ts';
 import { afterOperations, type Operation } from '#deploy/world/operation.ts';
-import { firstMemory, type Request, view } from '#deploy/world/situation.ts';
+import { buildView, initialRunMemory, type RunRequest } from '#deploy/world/situation.ts';
 import { stepTitle } from '#deploy/world/step.ts';
 import { known, unknown, type World } from '#deploy/world/world.ts';
 import {
@@ -60,11 +60,11 @@ const kindsOf = (desired: ClusterJson, world: World, request = everything) =>
   plannedSteps(desired, world, request).map(({ operations }) => operations.map(kindOf));
 const entriesOf = ({ blacklists = {} }: World) =>
   Object.entries(blacklists).flatMap(([fe, list]) => (list.known ? list.value.map(({ id }) => `${fe} ${id}`) : []));
-const asking = (intent: Request['intent']): Request => ({ ...everything, intent });
+const asking = (intent: RunRequest['intent']): RunRequest => ({ ...everything, intent });
 const decision = (desired: ClusterJson, world: World) =>
-  next(view({ desired, world, request: everything, memory: firstMemory(world) }));
+  decideNext(buildView({ desired, world, request: everything, memory: initialRunMemory(world) }));
 const clientsOf = (desired: ClusterJson, world: World) =>
-  impacts(desired, makePlan(desired, world, everything)).flatMap(({ clients }) => clients);
+  waveImpacts(desired, makePlan(desired, world, everything)).flatMap(({ clients }) => clients);
 
 const LEAVES = ['writeBlacklisted', 'addToBlacklist', 'awaitLoads'];
 const RETURNS = ['removeFromBlacklist', 'awaitLoads', 'writeBlacklisted'];
@@ -80,7 +80,7 @@ describe('before a planned stop, a BE', () => {
     expect(clientsOf(changed, due).filter(text => text.includes('fail when'))).toEqual([]);
   });
 
-  it.each<[string, ClusterJson, Request, string]>([
+  it.each<[string, ClusterJson, RunRequest, string]>([
     ['a requested restart', plain, asking('restart'), 'restart'],
     ['a change of release', declared({}, { version: '4.1.9' }), everything, 'activate'],
     ['a reboot', plain, asking('reboot'), 'stop'],
@@ -128,9 +128,9 @@ describe('an entry that a killed run has left', () => {
 
   it('makes the next run wait for the replicas that have missed writes meanwhile', () => {
     const world = withUnhealthy(leftOut(due, three), 7);
-    const memory = firstMemory(world);
+    const memory = initialRunMemory(world);
     const back = afterOperations(plannedSteps(changed, world)[0]?.operations ?? [], changed, world, memory);
-    expect(next(view({ desired: changed, world: back, request: everything, memory }))).toMatchObject({
+    expect(decideNext(buildView({ desired: changed, world: back, request: everything, memory }))).toMatchObject({
       kind: 'wait',
       tablets_left: 7,
     });
@@ -158,7 +158,7 @@ describe('an entry that a killed run has left', () => {
   });
 
   it('is an error for status', () => {
-    expect(verify(plain, null, leftOut(running, three), new Set())).toMatchObject([
+    expect(verifyCluster(plain, null, leftOut(running, three), new Set())).toMatchObject([
       { kind: 'blacklisted', severity: 'error', node: `${three}/starrocks-be` },
     ]);
   });
@@ -177,7 +177,7 @@ describe('a report', () => {
         ended: 1,
       };
     });
-    const shown = withFoldedReadmissions({ ...newState(), plan, records });
+    const shown = withFoldedReadmissions({ ...newRunState(), plan, records });
     return [shown.plan?.waves.flatMap(wave => wave.steps), shown.records.map(({ step }) => step)].map(list =>
       list?.map(({ action }) => action).join(' '),
     );
@@ -200,7 +200,7 @@ describe('the entry of a person', () => {
   });
 
   it('is a warning for status, with the statement that ends it', () => {
-    expect(verify(plain, null, listed(running, three, [two]), new Set())).toMatchObject([
+    expect(verifyCluster(plain, null, listed(running, three, [two]), new Set())).toMatchObject([
       { kind: 'blacklisted', severity: 'warning', hint: expect.stringContaining('DELETE BACKEND BLACKLIST') },
     ]);
   });
@@ -223,7 +223,8 @@ describe('a run waits', () => {
 describe('the proof', () => {
   const [restart] = plannedSteps(changed, due);
   const judged = (world: World, change: (operations: readonly Operation[]) => readonly Operation[] = all => all) =>
-    restart && violations(changed, { world, away: {} }, [{ ...restart, operations: change(restart.operations) }]);
+    restart &&
+    invariantViolations(changed, { world, away: {} }, [{ ...restart, operations: change(restart.operations) }]);
 
   it('takes a blacklisted BE for one that is down', () => {
     expect(judged(due)).toEqual([]);
@@ -236,11 +237,11 @@ describe('the proof', () => {
     expect(judged(listed(due, one, [two]))).toEqual([expect.stringContaining('changes while it exists')]);
   });
 
-  it.each<[string, ClusterJson, World, Request]>([
+  it.each<[string, ClusterJson, World, RunRequest]>([
     ['a deploy', changed, due, everything],
     ['a reboot', plain, running, asking('reboot')],
   ])('finds no moment in %s at which a fault leaves an entry, or two BEs out', (_what, desired, world, request) => {
-    const { story, exhaustive } = explore(desired, world, request, { faults: 1, limit: 20_000 });
+    const { story, exhaustive } = exploreStates(desired, world, request, { faults: 1, limit: 20_000 });
     expect(story, story?.join('\n')).toBeNull();
     expect(exhaustive).toBe(true);
   });

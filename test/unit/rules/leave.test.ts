@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { makePlan, unfold } from '#deploy/plan/plan.ts';
-import { unknown, type WideTable, type World } from '#deploy/world/world.ts';
+import { makePlan, simulateRun } from '#deploy/plan/plan.ts';
+import { type HighReplicaTable, unknown, type World } from '#deploy/world/world.ts';
 import {
   becomes,
   cluster,
@@ -48,7 +48,7 @@ describe('a BE whose storage is gone', () => {
 
   it('begins anew under a new row when no tablet misses it', () => {
     const world = lost(0);
-    const { waves, end } = unfold(all, world, everything);
+    const { waves, end } = simulateRun(all, world, everything);
     expect(waves.map(wave => wave.steps.map(step => step.operations.map(one => one.kind)))).toEqual([
       [['stop', 'retire', 'sql']],
       [['activate', 'sql']],
@@ -74,7 +74,7 @@ describe('a BE whose storage is gone', () => {
 describe('a BE that leaves', () => {
   it('is drained, and removed with its row last of all', () => {
     const world = withTablets(becomes(three, four), '10.0.0.4', 12);
-    const { waves, end } = unfold(three, world, everything);
+    const { waves, end } = simulateRun(three, world, everything);
     expect(waves.map(wave => wave.steps.map(step => step.operations.map(one => one.kind)))).toEqual([
       [['writeDrain', 'sql']],
       [['stop', 'removeContainer', 'retire', 'sql']],
@@ -91,7 +91,7 @@ describe('a BE that leaves', () => {
     // With two BEs away, nobody can take its tablets.
     const stuck = stopped(draining, '10.0.0.3', 'starrocks-be');
     const without = { ...stuck, hosts: { ...stuck.hosts, '10.0.0.3': unknown('cut off') } };
-    const { waves, problems, open } = unfold(three, without, everything);
+    const { waves, problems, open } = simulateRun(three, without, everything);
     expect([waves, problems, open]).toEqual([[], [], true]);
   });
 
@@ -103,13 +103,13 @@ describe('a BE that leaves', () => {
 
   describe('stays while a table has more replicas than BEs would stay', () => {
     const two = cluster([{}, {}, { be: 0 }], { default_replication_num: 2 });
-    const keptBy = (...wide_tables: readonly WideTable[]) =>
+    const keptBy = (...wide_tables: readonly HighReplicaTable[]) =>
       makePlan(
         two,
         withRows(becomes(two, cluster([{}, {}, {}])), rows => ({ ...rows, wide_tables })),
         everything,
       ).waiting;
-    const orders: WideTable = { database: 'sales', table: 'orders', replicas: 3, kind: 'whole' };
+    const orders: HighReplicaTable = { database: 'sales', table: 'orders', replicas: 3, kind: 'whole' };
 
     it('and the plan says which statement lowers them', () => {
       expect(keptBy()).toEqual([]);
@@ -151,7 +151,7 @@ describe('a BE that leaves', () => {
     expect(story(four, draining)).toEqual([['cancel the drain of starrocks-be on 10.0.0.4']]);
     const cut = { ...draining, hosts: { ...draining.hosts, '10.0.0.4': unknown('cut off') } };
     expect(story(four, cut)).toEqual([]);
-    expect(unfold(four, draining, everything).end.hosts['10.0.0.4']).toMatchObject({
+    expect(simulateRun(four, draining, everything).end.hosts['10.0.0.4']).toMatchObject({
       value: { be: { 'starrocks-be': expect.not.objectContaining({ drain: expect.anything() }) } },
     });
   });
@@ -179,7 +179,7 @@ describe('a BE that leaves', () => {
   it('of a machine that is gone is removed by SQL alone', () => {
     const world = becomes(three, four);
     const gone = { ...world, hosts: { ...world.hosts, '10.0.0.4': unknown('cut off') } };
-    const { waves } = unfold(three, gone, everything);
+    const { waves } = simulateRun(three, gone, everything);
     expect(waves.flatMap(wave => wave.steps).map(step => step.operations.map(one => one.kind))).toEqual([
       ['sql'],
       ['sql'],
@@ -258,7 +258,7 @@ describe('an FE that leaves', () => {
   });
 
   it('has its metadata moved aside and its container removed before its row goes', () => {
-    const { waves } = unfold(three, becomes(three, five), everything);
+    const { waves } = simulateRun(three, becomes(three, five), everything);
     expect(waves[1]?.steps[0]?.operations.map(one => one.kind)).toEqual([
       'stop',
       'asideMetadata',
@@ -376,7 +376,7 @@ describe('an FE whose role changes', () => {
     ];
     expect(story(voting, to).slice(0, 3)).toEqual(order);
     expect(story(observing, from).slice(0, 3)).toEqual(order);
-    const { end } = unfold(observing, from, everything);
+    const { end } = simulateRun(observing, from, everything);
     expect(rowsOf(end).frontends.map(row => row.role)).toEqual(['LEADER', 'FOLLOWER', 'FOLLOWER', 'OBSERVER']);
   });
 

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { approvalOf, beyond } from '#deploy/plan/approval.ts';
+import { approvalOf, unapprovedSteps } from '#deploy/plan/approval.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { explore } from '#deploy/prove/explore.ts';
-import { violations } from '#deploy/prove/invariants.ts';
+import { exploreStates } from '#deploy/prove/explore.ts';
+import { invariantViolations } from '#deploy/prove/invariants.ts';
 import { settingsToChange } from '#deploy/repository/settings-to-change.ts';
-import { ledBy } from '#deploy/world/change-world.ts';
-import { convergeAll, type Request } from '#deploy/world/situation.ts';
+import { withNewLeader } from '#deploy/world/change-world.ts';
+import { FULL_DEPLOY, type RunRequest } from '#deploy/world/situation.ts';
 import type { Step } from '#deploy/world/step.ts';
 import type { World } from '#deploy/world/world.ts';
 import { plannedSteps, withContainer } from '../plan/worlds.ts';
@@ -18,7 +18,8 @@ const meets = (to: Compiled, from = before): World => {
   const world = to.runningAs(from);
   return { ...world, ...settingsToChange(to.desired, world) };
 };
-const steps = (world = meets(after), request: Request = convergeAll): Step[] => plannedSteps(cluster, world, request);
+const steps = (world = meets(after), request: RunRequest = FULL_DEPLOY): Step[] =>
+  plannedSteps(cluster, world, request);
 const told = (all: readonly Step[]) =>
   all.filter(({ action }) => action !== 'prepare').map(one => `${one.action} ${one.host}: ${one.reason}`);
 const hosts = ['192.168.1.10', '192.168.1.11', '192.168.1.12'];
@@ -27,11 +28,11 @@ const [first = ''] = hosts;
 describe('settings that StarRocks takes live', () => {
   it('restart no node, and nothing is left to do then', () => {
     expect(told(steps())).toEqual(hosts.map(host => `set ${host}: qe_slow_log_ms 5001 → 3000`));
-    expect(makePlan(cluster, makePlan(cluster, meets(after), convergeAll).end, convergeAll).waves).toEqual([]);
+    expect(makePlan(cluster, makePlan(cluster, meets(after), FULL_DEPLOY).end, FULL_DEPLOY).waves).toEqual([]);
   });
 
   it('go to one node first: the leader, on which every setting acts', () => {
-    const waves = makePlan(cluster, ledBy(meets(after), '192.168.1.11'), convergeAll).waves.filter(
+    const waves = makePlan(cluster, withNewLeader(meets(after), '192.168.1.11'), FULL_DEPLOY).waves.filter(
       ({ steps: [one] }) => one?.action === 'set',
     );
     const isTrial = ({ operations }: Step) =>
@@ -44,7 +45,7 @@ describe('settings that StarRocks takes live', () => {
 
   it('are told apart from the line that needs the restart', () => {
     const both = slow(3000, ', qe_max_connection: 2000');
-    expect(plannedSteps(both.desired.cluster, meets(both), convergeAll).at(-1)?.reason).toBe(
+    expect(plannedSteps(both.desired.cluster, meets(both), FULL_DEPLOY).at(-1)?.reason).toBe(
       'qe_max_connection = 2000 needs the restart, and qe_slow_log_ms 5001 → 3000 comes with it',
     );
   });
@@ -54,19 +55,19 @@ describe('settings that StarRocks takes live', () => {
     ['default_mv_refresh_immediate: no', 'set'],
   ])('%s takes a %s', (line, action) => {
     const to = slow(5001, `, ${line}`);
-    expect(plannedSteps(to.desired.cluster, meets(to), convergeAll).at(-1)?.action).toBe(action);
+    expect(plannedSteps(to.desired.cluster, meets(to), FULL_DEPLOY).at(-1)?.action).toBe(action);
   });
 
   it('come with the restart that a node needs anyway', () => {
     const both = slow(3000, ', qe_max_connection: 2000');
-    const plan = makePlan(both.desired.cluster, meets(both), convergeAll);
+    const plan = makePlan(both.desired.cluster, meets(both), FULL_DEPLOY);
     expect(plan.waves.flatMap(wave => wave.steps.map(({ action }) => action)).filter(one => one !== 'prepare')).toEqual(
       hosts.map(() => 'restart'),
     );
   });
 
   it('restart the one FE that a person has chosen, because StarRocks would change all of them', () => {
-    const only = { ...convergeAll, hosts: new Set([first]) };
+    const only = { ...FULL_DEPLOY, hosts: new Set([first]) };
     expect(told(steps(meets(after), only))).toEqual([`restart ${first}: qe_slow_log_ms 5001 → 3000`]);
   });
 
@@ -82,17 +83,17 @@ describe('settings that StarRocks takes live', () => {
       before.runningAs(before),
     );
     const back = { ...world, ...settingsToChange(before.desired, world) };
-    const plan = makePlan(before.desired.cluster, back, convergeAll);
+    const plan = makePlan(before.desired.cluster, back, FULL_DEPLOY);
     expect(told(plan.waves.flatMap(wave => wave.steps))).toEqual(
       hosts.map(host => `set ${host}: qe_slow_log_ms = 5001 again`),
     );
-    expect(makePlan(before.desired.cluster, plan.end, convergeAll).waves).toEqual([]);
+    expect(makePlan(before.desired.cluster, plan.end, FULL_DEPLOY).waves).toEqual([]);
   });
 
   it('of BEs need root', () => {
     const conf = 'defaults: { be_conf: { tablet_max_versions: 900 } }\n';
     const actions = (of: Compiled) => {
-      const plan = makePlan(of.desired.cluster, meets(of, new Compiled()), convergeAll);
+      const plan = makePlan(of.desired.cluster, meets(of, new Compiled()), FULL_DEPLOY);
       return new Set(
         plan.waves.flatMap(wave => wave.steps.map(({ action }) => action)).filter(one => one !== 'prepare'),
       );
@@ -100,7 +101,7 @@ describe('settings that StarRocks takes live', () => {
     expect(actions(new Compiled(conf))).toEqual(new Set(['set']));
     const { desired } = new Compiled(conf);
     const [plain] = [meets(new Compiled(conf), new Compiled())];
-    const ofOther = makePlan({ ...desired.cluster, user: 'deployer' }, plain, convergeAll);
+    const ofOther = makePlan({ ...desired.cluster, user: 'deployer' }, plain, FULL_DEPLOY);
     expect(ofOther.waves.flatMap(wave => wave.steps.map(({ action }) => action))).toContain('restart');
   });
 
@@ -110,18 +111,18 @@ describe('settings that StarRocks takes live', () => {
   });
 
   it('may be set live if a restart was approved, but never the other way round', () => {
-    const live = makePlan(cluster, meets(after), convergeAll);
-    const restarts = makePlan(cluster, { ...meets(after), live_changes: {} }, convergeAll);
+    const live = makePlan(cluster, meets(after), FULL_DEPLOY);
+    const restarts = makePlan(cluster, { ...meets(after), live_changes: {} }, FULL_DEPLOY);
     const all = (plan: typeof live) => plan.waves.flatMap(wave => wave.steps);
-    expect(beyond(approvalOf(cluster, restarts), cluster, all(live))).toEqual([]);
-    expect(beyond(approvalOf(cluster, live), cluster, all(restarts)).length).toBe(3);
+    expect(unapprovedSteps(approvalOf(cluster, restarts), cluster, all(live))).toEqual([]);
+    expect(unapprovedSteps(approvalOf(cluster, live), cluster, all(restarts)).length).toBe(3);
   });
 
   it('are judged for themselves', () => {
-    expect(explore(cluster, meets(after), convergeAll, { faults: 1, limit: 10_000 }).story).toBeNull();
+    expect(exploreStates(cluster, meets(after), FULL_DEPLOY, { faults: 1, limit: 10_000 }).story).toBeNull();
     const wave = steps().filter(({ action }) => action === 'set');
     const judged = (change: (step: Step) => Step) =>
-      violations(cluster, { world: meets(after), away: {} }, wave.slice(0, 1).map(change));
+      invariantViolations(cluster, { world: meets(after), away: {} }, wave.slice(0, 1).map(change));
     expect(judged(step => step)).toEqual([]);
     const without = (kind: string) =>
       judged(step => ({ ...step, operations: step.operations.filter(one => one.kind !== kind) }));

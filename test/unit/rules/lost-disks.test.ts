@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { diagnose } from '#deploy/diagnose/diagnose.ts';
-import { makePlan, unfold } from '#deploy/plan/plan.ts';
-import { explore } from '#deploy/prove/explore.ts';
-import { violations } from '#deploy/prove/invariants.ts';
-import { verify } from '#deploy/verify/verify.ts';
-import { failures } from '#deploy/world/step.ts';
+import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
+import { makePlan, simulateRun } from '#deploy/plan/plan.ts';
+import { exploreStates } from '#deploy/prove/explore.ts';
+import { invariantViolations } from '#deploy/prove/invariants.ts';
+import { verifyCluster } from '#deploy/verify/verify.ts';
+import { failuresAmong } from '#deploy/world/step.ts';
 import { known, unknown, type World } from '#deploy/world/world.ts';
 import {
   cluster,
@@ -70,7 +70,7 @@ describe.each([
 ])('a BE of %s that has lost a disk', (_, desired) => {
   it.each([[[1]], [[0, 2]]])('starts without it if other BEs have its tablets (disks %j)', lost => {
     const world = without(deployed(desired), '10.0.0.2', { disks: lost });
-    const { waves, problems, end } = unfold(desired, world, everything);
+    const { waves, problems, end } = simulateRun(desired, world, everything);
     expect(problems).toEqual([]);
     expect(waves.map(wave => wave.steps.map(step => step.operations.map(one => one.kind)))).toEqual([
       [['stop', 'forgetDisks']],
@@ -104,7 +104,7 @@ describe.each([
   it('is refused with all disks lost, until cluster.yaml says that the data is lost', () => {
     const world = without(deployed(desired), '10.0.0.2', { disks: [0, 1, 2] });
     expect(problemsOf(desired, world).map(([code]) => code)).toEqual(['E_STORAGE_LOST']);
-    const { waves, end } = unfold(admitting(desired, '10.0.0.2'), world, everything);
+    const { waves, end } = simulateRun(admitting(desired, '10.0.0.2'), world, everything);
     expect(waves.map(({ title }) => title)).toEqual(['give up lost disks', 'start BEs that are down']);
     expect(rowsOf(end).backends.map(row => [row.id, row.alive])).toEqual(
       rowsOf(world).backends.map(row => [row.id, true]),
@@ -148,7 +148,7 @@ describe('a BE that runs on after it has lost a disk', () => {
     ['all disks', unnoticed(deployed(four), '10.0.0.2', ALL)],
     ['one disk, while no FE leads', { ...world, cluster: unknown('no FE answers') }],
   ])('is an error without %s', (_, met) => {
-    expect(verify(four, null, met, new Set())).toContainEqual(
+    expect(verifyCluster(four, null, met, new Set())).toContainEqual(
       expect.objectContaining({
         kind: 'data-lost',
         severity: 'error',
@@ -159,7 +159,7 @@ describe('a BE that runs on after it has lost a disk', () => {
   });
 
   it.each([world, { ...world, cluster: unknown('no FE answers') }])('is diagnosed, also without a leader (%#)', met => {
-    expect(diagnose(four, met, new Map()).filter(({ node }) => node.endsWith('be'))).toMatchObject([
+    expect(diagnoseCluster(four, met, new Map()).filter(({ node }) => node.endsWith('be'))).toMatchObject([
       { node: '10.0.0.2/starrocks-be', code: 'D_DATA_LOST' },
     ]);
   });
@@ -169,11 +169,11 @@ describe('a BE that runs on after it has lost a disk', () => {
     ['a first start', { storage: 'empty', cluster_id: null, member: null }],
   ] as const)('is not confused with %s that is still empty', (_, data) => {
     const met = withMachine(deployed(four), '10.0.0.2', machine => ({ ...machine, be: { 'starrocks-be': data } }));
-    expect([verify(four, null, met, new Set()), diagnose(four, met, new Map()), story(four, met)]).toEqual([
-      [],
-      [],
-      [],
-    ]);
+    expect([
+      verifyCluster(four, null, met, new Set()),
+      diagnoseCluster(four, met, new Map()),
+      story(four, met),
+    ]).toEqual([[], [], []]);
   });
 
   it('stops before all other work, even before uploads', () => {
@@ -196,7 +196,7 @@ describe('a BE that runs on after it has lost a disk', () => {
   ])('stops also in a run that then fails with %s', (code, loss) => {
     const { waves, problems, waiting } = makePlan(four, unnoticed(deployed(four), '10.0.0.2', loss), everything);
     expect(waves.map(({ title }) => title)).toEqual(['stop a BE that has lost data']);
-    expect([problems, failures(waiting).map(one => one.code)]).toEqual([[], [code]]);
+    expect([problems, failuresAmong(waiting).map(one => one.code)]).toEqual([[], [code]]);
   });
 
   it('stops only after a BE that is down has started', () => {
@@ -231,7 +231,7 @@ describe('a BE that runs on after it has lost a disk', () => {
       ['later: E_GATE 10.0.0.3'],
     ]);
     const restart = plannedSteps(changed, meets(changed, deployed(four))).slice(1);
-    expect(violations(changed, { world: met, away: {} }, restart)).toEqual([
+    expect(invariantViolations(changed, { world: met, away: {} }, restart)).toEqual([
       'replicas are lost: 2 BEs would be away, and replication allows 1',
     ]);
   });
@@ -245,7 +245,7 @@ describe('a BE that runs on after it has lost a disk', () => {
   });
 
   it('is repaired without anything forbidden, with one fault at any moment', () => {
-    const found = explore(four, world, everything, { faults: 1, limit: 20_000, safetyOnly: true });
+    const found = exploreStates(four, world, everything, { faults: 1, limit: 20_000, safetyOnly: true });
     expect(found).toMatchObject({ exhaustive: true, story: null });
   });
 });
@@ -289,7 +289,7 @@ describe('two BEs that have lost a disk each', () => {
 describe('a run that gives up a lost disk', () => {
   it('does nothing forbidden and ends, with one fault at any moment', () => {
     const world = without(deployed(three), '10.0.0.2');
-    expect(explore(three, world, everything, { faults: 1, limit: 20_000 })).toMatchObject({
+    expect(exploreStates(three, world, everything, { faults: 1, limit: 20_000 })).toMatchObject({
       exhaustive: true,
       story: null,
     });
@@ -308,7 +308,7 @@ describe('a run that gives up a lost disk', () => {
   ])('is judged unsafe where %s', (_, world, says) => {
     const [step] = makePlan(three, without(deployed(three), '10.0.0.2'), everything).waves[0]?.steps ?? [];
     if (step === undefined) throw new Error('nothing is planned');
-    const found = violations(three, { world, away: {} }, [step]);
+    const found = invariantViolations(three, { world, away: {} }, [step]);
     expect(found).toEqual([expect.stringContaining(says)]);
   });
 });

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { prove } from '#deploy/prove/prove.ts';
+import { provePlan } from '#deploy/prove/prove.ts';
 import { settingsToChange } from '#deploy/repository/settings-to-change.ts';
-import { review } from '#deploy/review/review.ts';
+import { reviewChange } from '#deploy/review/review.ts';
 import { stepTitle } from '#deploy/world/step.ts';
 import type { Container, World } from '#deploy/world/world.ts';
 import { everything, withContainer } from '../plan/worlds.ts';
@@ -31,7 +31,7 @@ function change(was: string, now: string, container: Partial<Container>) {
   );
   const world: World = { ...seen, ...settingsToChange(desired, seen) };
   const plan = makePlan(desired.cluster, world, everything);
-  expect(prove(desired.cluster, world, everything, plan).problem).toBeNull();
+  expect(provePlan(desired.cluster, world, everything, plan).problem).toBeNull();
   return plan.waves
     .flatMap(({ steps }) => steps)
     .filter(({ service }) => service !== null)
@@ -63,7 +63,7 @@ describe('the FE of a machine whose BE leaves', () => {
   });
 
   it('is said to need no restart in the review', () => {
-    const { headline } = review(sides(yaml(hosts(FIVE)), yaml(hosts(`${FIVE}, be: none`))));
+    const { headline } = reviewChange(sides(yaml(hosts(FIVE)), yaml(hosts(`${FIVE}, be: none`))));
     expect(headline).toMatch(/sets memory limit 2G → 5G live on 1 FE; .*restarts no node$/);
   });
 });

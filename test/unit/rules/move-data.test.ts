@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { sha256 } from '#compiler/emit/sha256.ts';
-import { next } from '#deploy/plan/next.ts';
-import { makePlan, unfold } from '#deploy/plan/plan.ts';
-import { violations } from '#deploy/prove/invariants.ts';
-import { prove } from '#deploy/prove/prove.ts';
-import { lookAt } from '#deploy/world/situation.ts';
+import { decideNext } from '#deploy/plan/next.ts';
+import { makePlan, simulateRun } from '#deploy/plan/plan.ts';
+import { invariantViolations } from '#deploy/prove/invariants.ts';
+import { provePlan } from '#deploy/prove/prove.ts';
+import { readOnlyView } from '#deploy/world/situation.ts';
 import { stepTitle } from '#deploy/world/step.ts';
-import type { BackendRow, DataCopy, HostWorld, World } from '#deploy/world/world.ts';
+import type { BackendRow, DataCopy, ObservedMachine, World } from '#deploy/world/world.ts';
 import {
   cluster,
   deployed,
@@ -45,11 +45,11 @@ const copy = (state: DataCopy['state']): DataCopy => ({
   state,
   tablets: 100,
 });
-const on = (world: World, host: string, change: Partial<HostWorld>): World =>
+const on = (world: World, host: string, change: Partial<ObservedMachine>): World =>
   withMachine(world, host, machine => ({ ...machine, ...change }));
 
 /** Where the disk of the new folder is mounted. */
-const onDisks = (mount: string): Partial<HostWorld> => ({
+const onDisks = (mount: string): Partial<ObservedMachine> => ({
   disks: [{ path: TO, free: 2 ** 40, total: 2 ** 41, access: 'writable', mount }],
 });
 
@@ -86,21 +86,21 @@ describe('data of BEs that is to be on another disk', () => {
   });
 
   it('is believed to be there by the proof, whatever fails in between', () => {
-    expect(prove(moved, before, everything, makePlan(moved, before, everything)).problem).toBeNull();
+    expect(provePlan(moved, before, everything, makePlan(moved, before, everything)).problem).toBeNull();
   });
 
   it('leaves nothing to do for the next run', () => {
-    const { end } = unfold(moved, before, everything);
-    expect(unfold(moved, end, everything)).toMatchObject({ waves: [], waiting: [], problems: [] });
+    const { end } = simulateRun(moved, before, everything);
+    expect(simulateRun(moved, end, everything)).toMatchObject({ waves: [], waiting: [], problems: [] });
     expect(end.hosts['10.0.0.1']).not.toHaveProperty('value.copies');
   });
 
   it('waits with the next BE until the leader has heard of all tablets of this one', () => {
-    const { waves } = unfold(moved, before, everything);
+    const { waves } = simulateRun(moved, before, everything);
     const arrived = waves.find(wave => wave.steps[0]?.action === 'rename')?.meets ?? before;
     const waits = (change: Partial<BackendRow>): boolean => {
       const world = withUnhealthy(withBackends(arrived, '10.0.0.1', change), 40);
-      return next(lookAt(moved, world)).kind === 'wait';
+      return decideNext(readOnlyView(moved, world)).kind === 'wait';
     };
     const started = { last_start_time: '2026-01-01 00:00:01' };
     expect([
@@ -115,7 +115,7 @@ describe('data of BEs that is to be on another disk', () => {
     const move = steps.find(({ action }) => action === 'move');
     if (move === undefined) throw new Error('nothing moves');
     const careless = { ...move, operations: move.operations.slice(1) };
-    const says = (world: World) => violations(moved, { world, away: {} }, [careless]);
+    const says = (world: World) => invariantViolations(moved, { world, away: {} }, [careless]);
     const wrong = [`${stepTitle(move)}: a node starts in ${TO}, which lacks data of its old folder`];
     expect([says(before), says(on(before, '10.0.0.1', { copies: [copy('near')] }))]).toEqual([wrong, wrong]);
   });
@@ -125,7 +125,7 @@ describe('data of BEs that is to be on another disk', () => {
     const absent = on(before, '10.0.0.1', { unmounted: [TO] });
     const wrong = steps
       .filter(({ host, service }) => host === '10.0.0.1' && service === be)
-      .map(step => violations(moved, { world: absent, away: {} }, [step]).join());
+      .map(step => invariantViolations(moved, { world: absent, away: {} }, [step]).join());
     expect(wrong.map(text => text.includes('whose disk is not mounted'))).toEqual([true, true, false]);
   });
 
@@ -133,7 +133,7 @@ describe('data of BEs that is to be on another disk', () => {
     const steps = plannedSteps(moved, before);
     const rename = steps.filter(({ action }) => action === 'rename').slice(0, 1);
     const early = on(before, '10.0.0.1', { copies: [copy('near')] });
-    expect(violations(moved, { world: early, away: {} }, rename)).toEqual([
+    expect(invariantViolations(moved, { world: early, away: {} }, rename)).toEqual([
       expect.stringContaining('a data folder gets another name while its node uses it'),
     ]);
   });
@@ -176,7 +176,7 @@ describe('data of BEs that is to be on another disk', () => {
     expect([first, second]).toEqual([[`start ${be} on 10.0.0.2`], [`move the data of ${be} on 10.0.0.1`]]);
   });
 
-  it.each<[string, Partial<HostWorld>, string]>([
+  it.each<[string, Partial<ObservedMachine>, string]>([
     ['the new folder is not empty', { taken: [TO] }, `${TO} is not empty`],
     ['the new folder is on the root disk', onDisks('/'), `${TO} is on the root disk`],
     ['the new folder gets other data', { copies: [{ ...copy('near'), from: '/disk9' }] }, `${TO} is not empty`],
@@ -262,7 +262,7 @@ it('moves the metadata of FEs, the leader’s last', () => {
     .flat()
     .filter(title => title.startsWith('move'));
   expect(moves).toEqual(['10.0.0.2', '10.0.0.3', '10.0.0.1'].map(host => `move the data of ${fe} on ${host}`));
-  expect(prove(other, world, everything, makePlan(other, world, everything)).problem).toBeNull();
+  expect(provePlan(other, world, everything, makePlan(other, world, everything)).problem).toBeNull();
 });
 
 describe('data that somebody has moved by hand', () => {
@@ -275,7 +275,7 @@ describe('data that somebody has moved by hand', () => {
     expect(steps.map(({ reason, operations }) => [reason, operations.map(({ kind }) => kind)])).toEqual([
       [`its data is in ${TO} already`, ['activate']],
     ]);
-    expect(prove(one, brought, everything, makePlan(one, brought, everything)).problem).toBeNull();
+    expect(provePlan(one, brought, everything, makePlan(one, brought, everything)).problem).toBeNull();
   });
 
   it('needs a deploy: the old container would start without it', () => {

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { violations } from '#deploy/prove/invariants.ts';
-import { prove } from '#deploy/prove/prove.ts';
-import { planNow } from '#deploy/review/headline.ts';
-import { servicesOf } from '#deploy/world/place.ts';
-import { asDeclared, asRegistered } from '#deploy/world/registered.ts';
-import { type HostWorld, known, unknown, type World } from '#deploy/world/world.ts';
+import { invariantViolations } from '#deploy/prove/invariants.ts';
+import { provePlan } from '#deploy/prove/prove.ts';
+import { summarizeLivePlan } from '#deploy/review/headline.ts';
+import { nodeServicesOf } from '#deploy/world/place.ts';
+import { withDeclaredAddresses, withRegisteredAddress } from '#deploy/world/registered.ts';
+import { known, type ObservedMachine, unknown, type World } from '#deploy/world/world.ts';
 import {
   cluster,
   deployed,
@@ -32,14 +32,14 @@ interface Change {
   readonly old?: string;
   /** Its nodes answer at the old address. */
   readonly isAlive?: boolean;
-  readonly machine?: (machine: HostWorld) => HostWorld;
+  readonly machine?: (machine: ObservedMachine) => ObservedMachine;
 }
 
 /** A machine has another address since its reboot, and nothing answers at the old one. */
 function moved({ before = three, old = OLD, isAlive = false, machine = one => one }: Change = {}): World {
   const full = withBackends(deployed(before), old, { tablet_num: 30 });
   const leaving = before.hosts.filter(({ address }) => address === old);
-  const services = leaving.flatMap(servicesOf).map(({ name }) => name);
+  const services = leaving.flatMap(nodeServicesOf).map(({ name }) => name);
   const world = isAlive ? full : services.reduce((at, service) => stopped(at, old, service), full);
   const { [old]: answer, ...hosts } = world.hosts;
   if (answer?.known !== true) throw new Error('the machine answers');
@@ -83,7 +83,7 @@ describe('a machine with a new address', () => {
 
   it('gets there safely, whatever happens in between', () => {
     const world = moved();
-    expect(prove(desired, world, everything, planOf(world)).problem).toBeNull();
+    expect(provePlan(desired, world, everything, planOf(world)).problem).toBeNull();
   });
 
   it('never registers a BE with data anew', () => {
@@ -93,7 +93,7 @@ describe('a machine with a new address', () => {
       .filter(one => one.action === 'readdress');
     if (step === undefined) throw new Error('there is such a step');
     const anew = { kind: 'sql', statement: { kind: 'addBackend', host: NEW, port: 9050 } } as const;
-    expect(violations(desired, { world, away: {} }, [{ ...step, operations: [anew] }])).toEqual([
+    expect(invariantViolations(desired, { world, away: {} }, [{ ...step, operations: [anew] }])).toEqual([
       expect.stringContaining('a BE with data is registered anew'),
     ]);
   });
@@ -101,17 +101,17 @@ describe('a machine with a new address', () => {
   it('is recognised after a run that was killed between the two statements', () => {
     const halfway = withRows(moved(), rows => {
       const backends = rows.backends.map(row => (row.host === OLD ? { ...row, host: `::ffff:${NEW}` } : row));
-      return asDeclared({ ...rows, backends }, desired.hosts);
+      return withDeclaredAddresses({ ...rows, backends }, desired.hosts);
     });
     const statement = { kind: 'moveBackend', host: NEW, port: 9050, to: NEW } as const;
     expect(statements(halfway)[0]).toEqual(statement);
-    expect(asRegistered(statement, rowsOf(halfway)).host).toBe(`::ffff:${NEW}`);
+    expect(withRegisteredAddress(statement, rowsOf(halfway)).host).toBe(`::ffff:${NEW}`);
   });
 
   it('is taken once somebody has told StarRocks its name', () => {
     const told = withRows(moved(), rows => {
       const backends = rows.backends.map(row => (row.host === OLD ? { ...row, host: 'be2.example' } : row));
-      return asDeclared({ ...rows, backends, names: { 'be2.example': NEW } }, desired.hosts);
+      return withDeclaredAddresses({ ...rows, backends, names: { 'be2.example': NEW } }, desired.hosts);
     });
     expect(planOf(told).problems).toEqual([]);
     expect(statements(told).map(({ kind }) => kind)).toEqual(['addFollower', 'dropFollower']);
@@ -134,7 +134,7 @@ describe('a new address is refused', () => {
       const answer = before.hosts[host.address];
       if (answer?.known !== true) throw new Error('the machine answers');
       const texts = Object.fromEntries(
-        servicesOf(host).map(({ name }) => [`${name}.env`, `HOST_IP=${host.address}\n`]),
+        nodeServicesOf(host).map(({ name }) => [`${name}.env`, `HOST_IP=${host.address}\n`]),
       );
       return [host.address.replace('10.0.0.', 'fd00::'), known({ ...answer.value, files: {}, texts })] as const;
     });
@@ -186,7 +186,7 @@ it('the only FE starts at its new address once a person has recovered its metada
 });
 
 it('the plan for a new address does not say that the old one leaves', () => {
-  const { headline, dangers } = planNow(desired, moved(), plannedSteps(desired, moved()));
+  const { headline, dangers } = summarizeLivePlan(desired, moved(), plannedSteps(desired, moved()));
   expect(dangers).toEqual([]);
   expect(headline).toContain(`registers BEs with the new address ${NEW}`);
   expect(headline).not.toContain('removes');

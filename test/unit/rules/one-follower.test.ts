@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { explore } from '#deploy/prove/explore.ts';
-import { violations } from '#deploy/prove/invariants.ts';
-import { ledBy } from '#deploy/world/change-world.ts';
+import { exploreStates } from '#deploy/prove/explore.ts';
+import { invariantViolations } from '#deploy/prove/invariants.ts';
+import { withNewLeader } from '#deploy/world/change-world.ts';
 import type { Operation } from '#deploy/world/operation.ts';
 import type { Step } from '#deploy/world/step.ts';
 import { becomes, cluster, everything, type HostSketch, plannedSteps, rowsOf, story } from '../plan/worlds.ts';
@@ -35,7 +35,7 @@ describe('three followers become one', () => {
   });
 
   it('not before the one that stays leads, because two are the worst number', () => {
-    const led = ledBy(world, '10.0.0.3');
+    const led = withNewLeader(world, '10.0.0.3');
     expect(
       story(one, led)
         .flat()
@@ -49,14 +49,14 @@ describe('three followers become one', () => {
   it('whichever leads, with a release in which the leader hands over', () => {
     const version = '4.2.0';
     const newer = cluster([{}, none, none], { version });
-    const led = ledBy(becomes(newer, cluster([{}, {}, {}], { version })), '10.0.0.3');
+    const led = withNewLeader(becomes(newer, cluster([{}, {}, {}], { version })), '10.0.0.3');
     const last = plannedSteps(newer, led).findLast(({ action }) => action === 'remove');
     expect(last && kinds(last).slice(0, 3)).toEqual(['transferLeader', 'dropFollower', 'stop']);
-    expect(explore(newer, led, everything, { faults: 1, limit: 9000, safetyOnly: true }).story).toBeNull();
+    expect(exploreStates(newer, led, everything, { faults: 1, limit: 9000, safetyOnly: true }).story).toBeNull();
   });
 
   it('without anything forbidden, with one fault at any moment', () => {
-    const found = explore(one, world, everything, { faults: 1, limit: 9000, safetyOnly: true });
+    const found = exploreStates(one, world, everything, { faults: 1, limit: 9000, safetyOnly: true });
     expect(found).toMatchObject({ exhaustive: true, story: null });
   });
 });
@@ -66,7 +66,7 @@ describe('the proof lets nobody drop a follower that runs', () => {
   const two = becomes(one, pair);
   const [step] = plannedSteps(one, two).filter(({ action }) => action === 'remove');
   const judged = (met: typeof two, operations: readonly Operation[] = step?.operations ?? []) =>
-    step === undefined ? null : violations(one, { world: met, away: {} }, [{ ...step, operations }]);
+    step === undefined ? null : invariantViolations(one, { world: met, away: {} }, [{ ...step, operations }]);
 
   it('but the last of two', () => {
     expect(judged(two)).toEqual([]);
@@ -78,6 +78,6 @@ describe('the proof lets nobody drop a follower that runs', () => {
   });
 
   it('and leads', () => {
-    expect(judged(ledBy(two, '10.0.0.2'))).toEqual([expect.stringContaining('the leader is dropped')]);
+    expect(judged(withNewLeader(two, '10.0.0.2'))).toEqual([expect.stringContaining('the leader is dropped')]);
   });
 });

@@ -1,23 +1,23 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { violations } from '#deploy/prove/invariants.ts';
-import type { Request } from '#deploy/world/situation.ts';
+import { invariantViolations } from '#deploy/prove/invariants.ts';
+import type { RunRequest } from '#deploy/world/situation.ts';
 import { stepTitle } from '#deploy/world/step.ts';
-import type { HostWorld, World } from '#deploy/world/world.ts';
+import type { ObservedMachine, World } from '#deploy/world/world.ts';
 import { cluster, deployed, plannedSteps, stopped, withMachine } from '../plan/worlds.ts';
 
 const three = cluster([{}, {}, {}]);
-const all: Request = { hosts: null, service: null, intent: 'reboot' };
-const only = (...hosts: number[]): Request => ({ ...all, hosts: new Set(hosts.map(host => `10.0.0.${host}`)) });
+const all: RunRequest = { hosts: null, service: null, intent: 'reboot' };
+const only = (...hosts: number[]): RunRequest => ({ ...all, hosts: new Set(hosts.map(host => `10.0.0.${host}`)) });
 
-function told(of: ClusterJson, world: World, request: Request): string[] {
+function told(of: ClusterJson, world: World, request: RunRequest): string[] {
   const { problems } = makePlan(of, world, request);
   const steps = plannedSteps(of, world, request).filter(step => step.action !== 'track');
   return [...steps.map(stepTitle), ...problems.map(problem => problem.code)];
 }
 
-const reached = (world: World, host: number, reboot: NonNullable<HostWorld['reboot']>): World =>
+const reached = (world: World, host: number, reboot: NonNullable<ObservedMachine['reboot']>): World =>
   withMachine(world, `10.0.0.${host}`, machine => ({ ...machine, reboot }));
 
 /** The steps of one reboot: the machine with its nodes, which the run starts again. */
@@ -111,12 +111,12 @@ describe('the proof of a reboot', () => {
   it('would name two machines that go together, and nodes that are cut off', () => {
     const world = [2, 3].reduce((at, host) => reached(at, host, 'due'), deployed(three));
     const steps = [2, 3].flatMap(host => plannedSteps(three, world, only(host)).filter(one => one.action === 'reboot'));
-    expect(violations(three, { world, away: {} }, steps)).toEqual([
+    expect(invariantViolations(three, { world, away: {} }, steps)).toEqual([
       'the majority of followers is lost: 1 of 3 would be up, and 2 are needed',
       'replicas are lost: 2 BEs would be away, and replication allows 1',
     ]);
     const cut = steps.slice(0, 1).map(step => ({ ...step, operations: step.operations.slice(-1) }));
-    expect(violations(three, { world, away: {} }, cut)).toEqual([
+    expect(invariantViolations(three, { world, away: {} }, cut)).toEqual([
       'reboot 10.0.0.2: a reboot cuts off a node that runs',
     ]);
   });

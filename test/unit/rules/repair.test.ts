@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { prove } from '#deploy/prove/prove.ts';
+import { provePlan } from '#deploy/prove/prove.ts';
 import type { Intent } from '#deploy/verbs.ts';
-import { ledBy } from '#deploy/world/change-world.ts';
-import type { Request } from '#deploy/world/situation.ts';
+import { withNewLeader } from '#deploy/world/change-world.ts';
+import type { RunRequest } from '#deploy/world/situation.ts';
 import { stepTitle } from '#deploy/world/step.ts';
 import { type BackendRow, unknown, type World } from '#deploy/world/world.ts';
 import {
@@ -22,7 +22,7 @@ import {
 const three = [{}, {}, {}];
 const desired = cluster(three);
 
-const request = (intent: Intent, more: Partial<Request> = {}): Request => ({
+const request = (intent: Intent, more: Partial<RunRequest> = {}): RunRequest => ({
   hosts: null,
   service: null,
   intent,
@@ -31,7 +31,7 @@ const request = (intent: Intent, more: Partial<Request> = {}): Request => ({
 
 describe('restart', () => {
   it('takes every node once: BEs one by one, followers one by one, the live leader last', () => {
-    expect(story(desired, ledBy(deployed(desired), '10.0.0.2'), request('restart'))).toEqual([
+    expect(story(desired, withNewLeader(deployed(desired), '10.0.0.2'), request('restart'))).toEqual([
       ['restart starrocks-be on 10.0.0.1'],
       ['restart starrocks-be on 10.0.0.2'],
       ['restart starrocks-be on 10.0.0.3'],
@@ -107,7 +107,7 @@ describe('a BE that holds nothing', () => {
     const dead = world({ alive: false });
     expect(story(desired, dead, request('drop'))).toEqual([['drop starrocks-be on 10.0.0.4']]);
     const plan = makePlan(desired, dead, request('drop'));
-    expect(prove(desired, dead, request('drop'), plan).problem).toBeNull();
+    expect(provePlan(desired, dead, request('drop'), plan).problem).toBeNull();
   });
 
   it('is not dropped while it runs undrained: tablets could come to it meanwhile', () => {
@@ -156,7 +156,7 @@ describe('drop', () => {
   });
 
   it.each<[string, string, (world: World) => World]>([
-    ['the leader', 'E_LEADER', world => ledBy(world, '10.0.0.4')],
+    ['the leader', 'E_LEADER', world => withNewLeader(world, '10.0.0.4')],
     ['an FE that still runs', 'E_STILL_RUNS', world => world],
     [
       'an FE without which no majority is up',
@@ -182,7 +182,7 @@ describe('drop', () => {
 
 describe('stop', () => {
   it('stops a whole cluster: BEs, the other FEs, the leader', () => {
-    expect(story(desired, ledBy(deployed(desired), '10.0.0.3'), request('stop'))).toEqual([
+    expect(story(desired, withNewLeader(deployed(desired), '10.0.0.3'), request('stop'))).toEqual([
       ['stop starrocks-be on 10.0.0.1', 'stop starrocks-be on 10.0.0.2', 'stop starrocks-be on 10.0.0.3'],
       ['stop starrocks-fe on 10.0.0.1', 'stop starrocks-fe on 10.0.0.2'],
       ['stop starrocks-fe on 10.0.0.3'],

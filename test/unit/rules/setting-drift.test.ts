@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { explore } from '#deploy/prove/explore.ts';
-import { settingsToChange, textsOf } from '#deploy/repository/settings-to-change.ts';
+import { exploreStates } from '#deploy/prove/explore.ts';
+import { settingsToChange, wantedAndCurrentTexts } from '#deploy/repository/settings-to-change.ts';
 import { rolloutDangers } from '#deploy/review/headline.ts';
-import { setByHand, unreadSettings } from '#deploy/verify/settings.ts';
-import { type RunningSetting, settingDrift } from '#deploy/world/running-settings.ts';
-import { convergeAll, lookAt } from '#deploy/world/situation.ts';
+import { setByHandDeviations, unreadSettingDeviations } from '#deploy/verify/settings.ts';
+import { findSettingDrift, type RunningSetting } from '#deploy/world/running-settings.ts';
+import { FULL_DEPLOY, readOnlyView } from '#deploy/world/situation.ts';
 import { known, unknown, type World } from '#deploy/world/world.ts';
 import { Compiled } from '../world/compiled.ts';
 
@@ -24,13 +24,16 @@ function meets(to: Compiled, settings: readonly RunningSetting[], { from = to, k
   const seen = to.runningAs(from);
   const world = { ...seen, ...settingsToChange(to.desired, seen) };
   const running = Object.fromEntries(hosts.map(host => [`${host}/starrocks-${kind}`, known(settings)]));
-  return { ...world, setting_drift: settingDrift(to.desired.cluster, world, textsOf(to.desired, world), running) };
+  return {
+    ...world,
+    setting_drift: findSettingDrift(to.desired.cluster, world, wantedAndCurrentTexts(to.desired, world), running),
+  };
 }
 
-const planOf = ({ desired }: Compiled, world: World) => makePlan(desired.cluster, world, convergeAll);
+const planOf = ({ desired }: Compiled, world: World) => makePlan(desired.cluster, world, FULL_DEPLOY);
 const told = (to: Compiled, world: World): string[] =>
   planOf(to, world).waves.flatMap(({ steps }) => steps.map(({ action, reason }) => `${action}: ${reason}`));
-const byHand = (to: Compiled, world: World) => setByHand(lookAt(to.desired.cluster, world));
+const byHand = (to: Compiled, world: World) => setByHandDeviations(readOnlyView(to.desired.cluster, world));
 
 describe('a declared value that differs in the running nodes', () => {
   const world = meets(declared, [shows('max_running_txn_num_per_db', '5000')]);
@@ -38,7 +41,7 @@ describe('a declared value that differs in the running nodes', () => {
   it('is set back without a restart, whatever fails meanwhile', () => {
     expect(told(declared, world)).toEqual(hosts.map(() => 'set: max_running_txn_num_per_db 5000 → 1500'));
     expect(told(declared, planOf(declared, world).end)).toEqual([]);
-    expect(explore(declared.desired.cluster, world, convergeAll, { faults: 1, limit: 10_000 }).story).toBeNull();
+    expect(exploreStates(declared.desired.cluster, world, FULL_DEPLOY, { faults: 1, limit: 10_000 }).story).toBeNull();
   });
 
   it('is drift also if it is the default, as in an adopted container that has restarted', () => {
@@ -116,7 +119,7 @@ it.each([
 
 it('a run names the nodes whose running values it has not seen', () => {
   const world = { ...meets(declared, []), setting_drift: { '192.168.1.11/starrocks-be': unknown('no FE answers') } };
-  expect(unreadSettings(lookAt(declared.desired.cluster, world))).toMatchObject([
+  expect(unreadSettingDeviations(readOnlyView(declared.desired.cluster, world))).toMatchObject([
     { node: '192.168.1.11/starrocks-be', found: 'none, because no FE answers' },
   ]);
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { next } from '#deploy/plan/next.ts';
-import { unfold } from '#deploy/plan/plan.ts';
-import { firstMemory, view } from '#deploy/world/situation.ts';
+import { decideNext } from '#deploy/plan/next.ts';
+import { simulateRun } from '#deploy/plan/plan.ts';
+import { buildView, initialRunMemory } from '#deploy/world/situation.ts';
 import type { World } from '#deploy/world/world.ts';
 import {
   cluster,
@@ -26,8 +26,8 @@ const lake = (texts: readonly string[], policy: Parameters<typeof cluster>[1] = 
   );
 
 const desired = lake(['a', 'a', 'a']);
-const steps = (world: World, of = desired) => unfold(of, world, everything).waves.flatMap(wave => wave.steps);
-const refusals = (world: World, of = desired) => unfold(of, world, everything).problems.map(one => one.message);
+const steps = (world: World, of = desired) => simulateRun(of, world, everything).waves.flatMap(wave => wave.steps);
+const refusals = (world: World, of = desired) => simulateRun(of, world, everything).problems.map(one => one.message);
 
 describe('a cluster on object storage', () => {
   it('is founded after a test that its storage can be written, and then gets its volume', () => {
@@ -77,7 +77,7 @@ describe('a cluster on object storage', () => {
       [1, 2, 3].map(host => [`restart starrocks-cn on 10.0.0.${host}`]),
     );
     const one = lake(['b']);
-    expect(unfold(one, meets(one, deployed(lake(['a']))), everything).waiting).toMatchObject([
+    expect(simulateRun(one, meets(one, deployed(lake(['a']))), everything).waiting).toMatchObject([
       { code: 'E_OUTAGE', message: expect.stringContaining('an outage of all data') },
     ]);
   });
@@ -87,8 +87,8 @@ describe('a cluster on object storage', () => {
     const old = withImages(deployed(desired), 7, 5);
     const images = { before: { '10.0.0.1': [7, 5], '10.0.0.2': [7, 5], '10.0.0.3': [7, 5] } };
     const decided = (world: World, spared: string[] = []) => {
-      const memory = { ...firstMemory(old), images, spared };
-      return next(view({ desired: newer, world: staged(newer, world), request: everything, memory }));
+      const memory = { ...initialRunMemory(old), images, spared };
+      return decideNext(buildView({ desired: newer, world: staged(newer, world), request: everything, memory }));
     };
     expect(decided(withImages(old, 7, 6))).toMatchObject({ kind: 'wait', reason: expect.stringContaining('metadata') });
     const reason = 'the new image of the object storage is on 10.0.0.1, 10.0.0.2, 10.0.0.3';

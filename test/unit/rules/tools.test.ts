@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { next } from '#deploy/plan/next.ts';
+import { decideNext } from '#deploy/plan/next.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { explore } from '#deploy/prove/explore.ts';
-import { firstMemory, lookAt, type Memory, type Request, view } from '#deploy/world/situation.ts';
+import { exploreStates } from '#deploy/prove/explore.ts';
+import { buildView, initialRunMemory, type RunMemory, type RunRequest, readOnlyView } from '#deploy/world/situation.ts';
 import { stepTitle } from '#deploy/world/step.ts';
 import { known, type World } from '#deploy/world/world.ts';
 import {
@@ -99,7 +99,7 @@ describe('the monitoring', () => {
 
   it('is touched only if it is chosen, and never in maintenance', () => {
     const world = deployed(watched());
-    const of = (request: Partial<Request>) =>
+    const of = (request: Partial<RunRequest>) =>
       plannedSteps(watched('x'), world, { ...everything, ...request }).map(stepTitle);
     expect(of({ hosts: new Set(['10.0.0.1']) })).toEqual([]);
     expect(of({ service: 'starrocks-grafana' })).toEqual(['replace starrocks-grafana on 10.0.0.4']);
@@ -121,21 +121,21 @@ describe('the monitoring', () => {
   });
 
   it('does not keep its machine from a reboot', () => {
-    const reboot: Request = { hosts: new Set(['10.0.0.4']), service: null, intent: 'reboot' };
+    const reboot: RunRequest = { hosts: new Set(['10.0.0.4']), service: null, intent: 'reboot' };
     const steps = plannedSteps(watched(), deployed(watched()), reboot);
     expect(steps.filter(step => step.action === 'reboot').map(stepTitle)).toEqual(['reboot 10.0.0.4']);
-    expect(explore(watched(), deployed(watched()), reboot, { faults: 1, limit: 50_000 }).story).toBeNull();
+    expect(exploreStates(watched(), deployed(watched()), reboot, { faults: 1, limit: 50_000 }).story).toBeNull();
   });
 
   it('comes up whatever fails on the way, and endangers no node', () => {
-    const found = explore(watched('x'), deployed(watched()), everything, { faults: 1, limit: 50_000 });
+    const found = exploreStates(watched('x'), deployed(watched()), everything, { faults: 1, limit: 50_000 });
     expect(found).toMatchObject({ story: null, exhaustive: true });
     expect(found.states).toBeGreaterThan(100);
   });
 });
 
-const nextStep = (desired: ClusterJson, world: World, memory: Partial<Memory> = {}) =>
-  next({ ...lookAt(desired, world), memory: { ...firstMemory(world), ...memory } });
+const nextStep = (desired: ClusterJson, world: World, memory: Partial<RunMemory> = {}) =>
+  decideNext({ ...readOnlyView(desired, world), memory: { ...initialRunMemory(world), ...memory } });
 
 describe('the proxies of clients', () => {
   const proxied = (first = '', second = first) => cluster([{ proxy: first }, { proxy: second }, {}]);
@@ -244,11 +244,11 @@ describe('the address that moves', () => {
 
   it('holds a reboot back until the other machine could take it', () => {
     const world = deployed(usual);
-    const request: Request = { hosts: new Set(['10.0.0.4', '10.0.0.5']), service: null, intent: 'reboot' };
+    const request: RunRequest = { hosts: new Set(['10.0.0.4', '10.0.0.5']), service: null, intent: 'reboot' };
     const due = withMachine(world, '10.0.0.4', machine => ({ ...machine, reboot: 'due' }));
     const back = withMachine(due, '10.0.0.5', machine => ({ ...machine, reboot: 'back' }));
-    const memory: Memory = { ...firstMemory(world), rebooting: ['10.0.0.4', '10.0.0.5'] };
-    const decision = next(view({ desired: usual, world: cannotTakeIt(back), request, memory }));
+    const memory: RunMemory = { ...initialRunMemory(world), rebooting: ['10.0.0.4', '10.0.0.5'] };
+    const decision = decideNext(buildView({ desired: usual, world: cannotTakeIt(back), request, memory }));
     expect(decision).toMatchObject({ kind: 'wait', reason: 'the proxy of clients answers', hosts: ['10.0.0.5'] });
   });
 });

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { next } from '#deploy/plan/next.ts';
-import { makePlan, unfold } from '#deploy/plan/plan.ts';
+import { decideNext } from '#deploy/plan/next.ts';
+import { makePlan, simulateRun } from '#deploy/plan/plan.ts';
 import { afterHeartbeats } from '#deploy/world/after-heartbeats.ts';
-import { withFe } from '#deploy/world/change-world.ts';
+import { updateFeData } from '#deploy/world/change-world.ts';
 import type { Operation } from '#deploy/world/operation.ts';
 import { afterOperation } from '#deploy/world/operation.ts';
-import { view } from '#deploy/world/situation.ts';
+import { buildView } from '#deploy/world/situation.ts';
 import type { Step } from '#deploy/world/step.ts';
-import { known, type Switches, unknown, type World } from '#deploy/world/world.ts';
+import { known, type UpgradeSwitches, unknown, type World } from '#deploy/world/world.ts';
 import {
   becomes,
   cluster,
@@ -29,9 +29,9 @@ const running = meets(newer, deployed(three));
 const images = { before: {} };
 
 const operations = (world: World, desired = newer): Operation[] =>
-  unfold(desired, world, everything).waves.flatMap(wave => wave.steps.flatMap(step => [...step.operations]));
+  simulateRun(desired, world, everything).waves.flatMap(wave => wave.steps.flatMap(step => [...step.operations]));
 
-const switched = (world: World, desired = newer): Switches[] =>
+const switched = (world: World, desired = newer): UpgradeSwitches[] =>
   operations(world, desired).flatMap(one =>
     one.kind === 'sql' && one.statement.kind === 'setSwitches' ? [one.statement.switches] : [],
   );
@@ -39,7 +39,7 @@ const switched = (world: World, desired = newer): Switches[] =>
 const codes = (desired: typeof newer, world: World): string[] =>
   makePlan(desired, world, everything).problems.map(one => one.code);
 
-const usual: Switches = {
+const usual: UpgradeSwitches = {
   tablet_sched_max_scheduling_tablets: '2000',
   tablet_sched_max_balancing_tablets: '500',
   tablet_sched_disable_balance: 'false',
@@ -47,7 +47,7 @@ const usual: Switches = {
   metadata_ignore_unknown_operation_type: 'false',
 };
 
-const none: Switches = {
+const none: UpgradeSwitches = {
   tablet_sched_max_scheduling_tablets: '0',
   tablet_sched_max_balancing_tablets: '0',
   tablet_sched_disable_balance: 'true',
@@ -55,25 +55,25 @@ const none: Switches = {
   metadata_ignore_unknown_operation_type: 'false',
 };
 
-const withSwitches = (world: World, switches: Switches): World => ({
+const withSwitches = (world: World, switches: UpgradeSwitches): World => ({
   ...world,
   switches: Object.fromEntries(Object.keys(world.switches).map(address => [address, switches])),
 });
 
 /** A run that was killed has written them down. */
-const withSaved = (world: World, switches: Switches, unhealthy = 0): World =>
+const withSaved = (world: World, switches: UpgradeSwitches, unhealthy = 0): World =>
   ['10.0.0.1', '10.0.0.2', '10.0.0.3'].reduce(
     (at, address) =>
       withMachine(at, address, machine =>
-        withFe(machine, fe => ({ ...fe, state: { ...fe.state, switches, unhealthy } })),
+        updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, switches, unhealthy } })),
       ),
     world,
   );
 
 /** What a run does last when it stopped on the way. */
 const rebalancing = (world: World) =>
-  next(
-    view({
+  decideNext(
+    buildView({
       desired: newer,
       world,
       request: { ...everything, intent: 'rebalance' },
@@ -84,7 +84,7 @@ const rebalancing = (world: World) =>
 /** The world right before the first step of the plan that is meant. */
 function halfway(desired: typeof newer, world: World, until: (step: Step) => boolean): World {
   let at = world;
-  for (const wave of unfold(desired, world, everything).waves) {
+  for (const wave of simulateRun(desired, world, everything).waves) {
     if (wave.steps.some(step => step.action !== 'prepare' && step.action !== 'note' && until(step))) return at;
     for (const operation of wave.steps.flatMap(step => step.operations)) at = afterOperation(operation, desired, at);
     at = afterHeartbeats(desired, at);
@@ -122,11 +122,11 @@ describe('an upgrade', () => {
     expect(written.slice(3).map(one => one.switches)).toEqual([null, null, null]);
     expect(switched(world).at(0)).toEqual(none);
     expect(switched(world).at(-1)).toEqual(usual);
-    expect(Object.values(unfold(newer, world, everything).end.switches)).toEqual([usual, usual, usual]);
+    expect(Object.values(simulateRun(newer, world, everything).end.switches)).toEqual([usual, usual, usual]);
   });
 
   it('copies the metadata of every FE before it starts with the new release', () => {
-    const steps = unfold(newer, running, everything).waves.flatMap(wave => wave.steps);
+    const steps = simulateRun(newer, running, everything).waves.flatMap(wave => wave.steps);
     const fes = steps.filter(step => step.action === 'upgrade' && step.service === 'starrocks-fe');
     expect(fes.map(step => step.operations.map(one => one.kind))).toEqual(
       [1, 2, 3].map(() => ['copyMetadata', 'activate']),
@@ -138,16 +138,16 @@ describe('an upgrade', () => {
     const images = { before: { '10.0.0.1': [7], '10.0.0.2': [7], '10.0.0.3': [7] } };
     const memory = { started: {}, unhealthy_before: 0, images };
     const image = (world: World, address: string, number: number) =>
-      withMachine(world, address, machine => withFe(machine, fe => ({ ...fe, image: number })));
+      withMachine(world, address, machine => updateFeData(machine, fe => ({ ...fe, image: number })));
     const half = halfway(newer, running, step => step.action === 'image');
     const pushed = image(image(image(half, '10.0.0.1', 9), '10.0.0.2', 9), '10.0.0.3', 7);
-    expect(next(view({ desired: newer, world: pushed, request: everything, memory }))).toMatchObject({
+    expect(decideNext(buildView({ desired: newer, world: pushed, request: everything, memory }))).toMatchObject({
       kind: 'wait',
       reason: 'the new image of the metadata is on 10.0.0.3',
       limit_seconds: newer.timeouts.image,
     });
     expect(
-      next(view({ desired: newer, world: image(pushed, '10.0.0.3', 9), request: everything, memory })),
+      decideNext(buildView({ desired: newer, world: image(pushed, '10.0.0.3', 9), request: everything, memory })),
     ).toMatchObject({
       kind: 'wave',
       title: 'save the tablet balancing settings',
@@ -160,7 +160,7 @@ describe('an upgrade', () => {
         Array.from({ length: 6 }, () => ({})),
         { version, default_replication_num: 5 },
       );
-    const waves = unfold(many('3.3.19'), meets(many('3.3.19'), deployed(many('3.3.18'))), everything).waves;
+    const waves = simulateRun(many('3.3.19'), meets(many('3.3.19'), deployed(many('3.3.18'))), everything).waves;
     const widths = waves
       .map(wave => wave.steps.filter(step => step.service === 'starrocks-be' && step.action === 'upgrade').length)
       .filter(width => width > 0);
@@ -175,19 +175,19 @@ describe('an upgrade', () => {
     const sick = { ...half, cluster: known({ ...rowsOf(half), unhealthy_tablets: 4 }) };
     const memory = { started: {}, unhealthy_before: 0, images };
     const repairing = { ...none, tablet_sched_max_scheduling_tablets: '2000' };
-    expect(next(view({ desired: newer, world: sick, request: everything, memory }))).toMatchObject({
+    expect(decideNext(buildView({ desired: newer, world: sick, request: everything, memory }))).toMatchObject({
       title: 'allow tablet repair',
       steps: [{ operations: [{ statement: { kind: 'setSwitches', switches: repairing } }] }],
     });
     expect(
-      next(view({ desired: newer, world: withSwitches(sick, repairing), request: everything, memory })),
+      decideNext(buildView({ desired: newer, world: withSwitches(sick, repairing), request: everything, memory })),
     ).toMatchObject({
       kind: 'wait',
       reason: '10.0.0.2/starrocks-be may be restarted',
     });
     const whole = { ...sick, cluster: known({ ...rowsOf(half), unhealthy_tablets: 0 }) };
     expect(
-      next(view({ desired: newer, world: withSwitches(whole, repairing), request: everything, memory })),
+      decideNext(buildView({ desired: newer, world: withSwitches(whole, repairing), request: everything, memory })),
     ).toMatchObject({
       steps: [{ operations: [{ statement: { kind: 'setSwitches', switches: none } }] }],
     });
@@ -202,11 +202,11 @@ describe('an upgrade', () => {
     const sick = { ...started, cluster: known({ ...rowsOf(started), unhealthy_tablets: 9 }) };
     // A run that begins now sees nine, and must not take them for what is usual.
     const memory = { started: {}, unhealthy_before: 9, images };
-    expect(next(view({ desired: newer, world: sick, request: everything, memory }))).toMatchObject({
+    expect(decideNext(buildView({ desired: newer, world: sick, request: everything, memory }))).toMatchObject({
       title: 'allow tablet repair',
     });
     const whole = { ...sick, cluster: known({ ...rowsOf(started), unhealthy_tablets: 2 }) };
-    expect(next(view({ desired: newer, world: whole, request: everything, memory }))).toMatchObject({
+    expect(decideNext(buildView({ desired: newer, world: whole, request: everything, memory }))).toMatchObject({
       steps: [{ action: 'upgrade', host: '10.0.0.2' }],
     });
   });
@@ -258,10 +258,10 @@ describe('an upgrade', () => {
   });
 
   it('touches no node beside an FE that runs and does not say how it balances', () => {
-    const { waves } = unfold(newer, running, everything);
+    const { waves } = simulateRun(newer, running, everything);
     const rolling = waves.find(wave => wave.steps.some(step => step.service === 'starrocks-be'))?.meets ?? running;
     const memory = { started: {}, unhealthy_before: 0, images };
-    const decide = (world: World) => next(view({ desired: newer, world, request: everything, memory }));
+    const decide = (world: World) => decideNext(buildView({ desired: newer, world, request: everything, memory }));
     expect(decide(rolling)).toMatchObject({ kind: 'wave', steps: [{ service: 'starrocks-be' }] });
     const { '10.0.0.1': _silent, ...switches } = rolling.switches;
     const reason = '10.0.0.1 report their tablet balancing settings';
@@ -276,7 +276,7 @@ describe('an upgrade', () => {
     expect(titles.indexOf('start starrocks-fe on 10.0.0.2')).toBeLessThan(
       titles.indexOf('upgrade starrocks-be on 10.0.0.1'),
     );
-    const start = unfold(newer, world, everything)
+    const start = simulateRun(newer, world, everything)
       .waves.flatMap(wave => wave.steps)
       .find(step => step.action === 'start');
     expect(start?.operations).toMatchObject([{ kind: 'restart', expects: 'fe-' }]);
@@ -289,7 +289,7 @@ describe('an upgrade', () => {
       running,
     );
     const world = { ...off, cluster: unknown('nobody leads') };
-    const waves = unfold(newer, world, everything).waves;
+    const waves = simulateRun(newer, world, everything).waves;
     const start = waves.find(wave => wave.steps.some(step => step.action === 'start'));
     expect(start?.steps.flatMap(step => step.operations.map(one => one.kind))).toEqual([
       'restart',
@@ -437,8 +437,8 @@ describe('a downgrade to an older series', () => {
       meets(three, deployed(newer)),
       step => step.host === '10.0.0.1' && step.action === 'downgrade',
     );
-    const decision = next(
-      view({
+    const decision = decideNext(
+      buildView({
         desired: three,
         world: half,
         request: { ...everything, intent: 'rebalance' },
@@ -474,7 +474,7 @@ describe('a revert of what never came up', () => {
     });
   };
   const steps = (world: World) =>
-    unfold(three, meets(three, world), everything).waves.flatMap(wave =>
+    simulateRun(three, meets(three, world), everything).waves.flatMap(wave =>
       wave.steps.flatMap(step => (step.action === 'downgrade' ? step.operations.map(one => one.kind) : [])),
     );
 

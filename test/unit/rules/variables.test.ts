@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { explore } from '#deploy/prove/explore.ts';
-import { review } from '#deploy/review/review.ts';
-import { worldOf } from '#deploy/review/world-of.ts';
-import { withRows } from '#deploy/world/change-world.ts';
-import { convergeAll } from '#deploy/world/situation.ts';
+import { exploreStates } from '#deploy/prove/explore.ts';
+import { reviewChange } from '#deploy/review/review.ts';
+import { assumedWorld } from '#deploy/review/world-of.ts';
+import { updateRows } from '#deploy/world/change-world.ts';
+import { FULL_DEPLOY } from '#deploy/world/situation.ts';
 import type { GlobalVariable, World } from '#deploy/world/world.ts';
 import { plannedSteps } from '../plan/worlds.ts';
 import { side, three } from '../review/sides.ts';
@@ -16,14 +16,14 @@ const declared = (variables: string) =>
 
 function headline(before: string, after: string): string {
   const [base, head] = [declared(before), declared(after)];
-  return review({ base: base.json, baseFiles: base.files, head: head.json, headFiles: head.files }).headline;
+  return reviewChange({ base: base.json, baseFiles: base.files, head: head.json, headFiles: head.files }).headline;
 }
 
 function reasons(lines: string, found: Record<string, GlobalVariable>, old_variables: World['old_variables'] = {}) {
   const { json } = declared(lines);
-  const world = withRows({ ...worldOf(json, json), old_variables }, () => ({ variables: found }));
-  expect(explore(json, world, convergeAll, { faults: 1, limit: 10_000 }).story).toBeNull();
-  return plannedSteps(json, world, convergeAll).map(({ reason }) => reason);
+  const world = updateRows({ ...assumedWorld(json, json), old_variables }, () => ({ variables: found }));
+  expect(exploreStates(json, world, FULL_DEPLOY, { faults: 1, limit: 10_000 }).story).toBeNull();
+  return plannedSteps(json, world, FULL_DEPLOY).map(({ reason }) => reason);
 }
 
 const set = (value: string): GlobalVariable => ({ value, isDefault: false });
@@ -39,7 +39,7 @@ describe('global variables', () => {
 
   it('are in the plan that founds a cluster', () => {
     const { json } = declared('query_timeout: 600');
-    const { waves } = makePlan(json, worldOf(null, json), convergeAll);
+    const { waves } = makePlan(json, assumedWorld(null, json), FULL_DEPLOY);
     expect(waves.map(({ title }) => title)).toContain('set global variables');
   });
 

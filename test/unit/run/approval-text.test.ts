@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { approvalOf } from '#deploy/plan/approval.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { approvalText, readApproval } from '#deploy/run/approval-text.ts';
+import { decodeApproval, encodeApproval } from '#deploy/run/approval-text.ts';
 import { cluster, emptyWorld, everything } from '../plan/worlds.ts';
 
 const desired = cluster([{}]);
@@ -14,13 +14,13 @@ const packed = (value: unknown): string => deflateRawSync(JSON.stringify(value))
 
 describe('the input approved', () => {
   it('is the output approval of a plan, unchanged', () => {
-    expect(readApproval(approvalText(approval))).toEqual(approval);
-    expect(approvalText(approval)).toMatch(/^[A-Za-z0-9+/=]+$/);
+    expect(decodeApproval(encodeApproval(approval))).toEqual(approval);
+    expect(encodeApproval(approval)).toMatch(/^[A-Za-z0-9+/=]+$/);
     expect(approval.steps.length).toBeGreaterThan(1);
   });
 
   it.each(['', ' ', '\n'])('is none when it is empty: %j', text => {
-    expect(readApproval(text)).toBeNull();
+    expect(decodeApproval(text)).toBeNull();
   });
 
   it.each<[string, string]>([
@@ -28,7 +28,7 @@ describe('the input approved', () => {
     ['not packed', JSON.stringify(approval)],
     ['no object', packed([])],
     ['a number', packed(1)],
-    ['cut off', approvalText(approval).slice(0, -8)],
+    ['cut off', encodeApproval(approval).slice(0, -8)],
     ['of another format', packed({ ...approval, format: 2 })],
     ['without the tree', packed({ ...approval, tree: undefined })],
     ['without steps', packed({ ...approval, steps: undefined })],
@@ -36,7 +36,7 @@ describe('the input approved', () => {
     ['with a step that hides its outage', packed({ ...approval, steps: [{ ...step, outage: undefined }] })],
     ['larger than any', packed({ ...approval, more: 'x'.repeat(65 * 2 ** 20) })],
   ])('is never taken for none, nor for everything: %s', (_what, text) => {
-    expect(() => readApproval(text)).toThrow(
+    expect(() => decodeApproval(text)).toThrow(
       expect.objectContaining({ problem: expect.objectContaining({ code: 'E_APPROVAL' }) }),
     );
   });
@@ -78,11 +78,11 @@ describe('the input approved', () => {
       ],
     });
     expect(all.steps.length).toBe(900);
-    const text = approvalText(all);
+    const text = encodeApproval(all);
     // One string of the environment, its name and the end included (MAX_ARG_STRLEN).
     const LINUX = 128 * 1024 - 'INPUT_APPROVED='.length - 1;
     expect(JSON.stringify(all).length).toBeGreaterThan(LINUX);
     expect(text.length).toBeLessThan(LINUX / 2);
-    expect(readApproval(text)).toEqual(all);
+    expect(decodeApproval(text)).toEqual(all);
   });
 });

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
 import { JobWaits } from '#deploy/run/await-jobs.ts';
-import { countJobs } from '#deploy/starrocks/running-jobs.ts';
-import { view } from '#deploy/world/situation.ts';
+import { countJobsInMetrics } from '#deploy/starrocks/running-jobs.ts';
+import { buildView } from '#deploy/world/situation.ts';
 import { cluster, deployed, everything, meets } from '../plan/worlds.ts';
 
 const none = new Map<string, number>();
@@ -27,7 +27,7 @@ async function waits(
     onProgress: ({ doing }) => void told.push(doing),
   });
   const memory = { started: {}, unhealthy_before: null };
-  const v = view({ desired: after, world: wave.meets, request: everything, memory });
+  const v = buildView({ desired: after, world: wave.meets, request: everything, memory });
   const waited = [await jobs.before(wave.steps, v), await jobs.before(wave.steps, v)];
   return { waited, asked, told, notes: jobs.notes };
 }
@@ -58,7 +58,7 @@ it('stops there if cluster.yaml forbids to interrupt jobs', async () => {
 
 it('counts the jobs in the metrics of a real leader, with and without the label is_leader', () => {
   const metrics = readFileSync('test/stand-in/transcripts/4.1/metrics-fe-leader.txt', 'utf8');
-  expect(countJobs(metrics)).toEqual(none);
+  expect(countJobsInMetrics(metrics)).toEqual(none);
   const busy = metrics
     .replace('type="SCHEMA_CHANGE", state="running"} 0', 'type="SCHEMA_CHANGE", state="running"} 3')
     .replace('type="BROKER", state="LOADING"} 0', 'type="BROKER", state="LOADING"} 2')
@@ -70,6 +70,6 @@ it('counts the jobs in the metrics of a real leader, with and without the label 
     ['load', 3],
     ['schema change', 3],
   ]);
-  expect(countJobs(busy)).toEqual(counted);
-  expect(countJobs(busy.replaceAll('is_leader="true", ', ''))).toEqual(counted);
+  expect(countJobsInMetrics(busy)).toEqual(counted);
+  expect(countJobsInMetrics(busy.replaceAll('is_leader="true", ', ''))).toEqual(counted);
 });

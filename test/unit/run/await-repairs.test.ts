@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { awaitRepairs } from '#deploy/run/await-repairs.ts';
-import { firstMemory, view } from '#deploy/world/situation.ts';
+import { waitForTabletRepairs } from '#deploy/run/await-repairs.ts';
+import { buildView, initialRunMemory } from '#deploy/world/situation.ts';
 import type { World } from '#deploy/world/world.ts';
 import { cluster, deployed, everything, meets, stopped, withRows } from '../plan/worlds.ts';
 
@@ -16,11 +16,14 @@ async function waits(desired: ReturnType<typeof three>, counts: readonly number[
   const start = torn(world, counts[0] ?? 0);
   const told: (string | null)[] = [];
   let looks = 0;
-  const after = await awaitRepairs(view({ desired, world: start, request: everything, memory: firstMemory(start) }), {
-    ...{ steps, patienceMs: 100, pollMs: 5, signal: new AbortController().signal },
-    observe: async before => torn(before, counts[Math.min(++looks, counts.length - 1)] ?? 0),
-    onProgress: ({ doing }) => void told.push(doing),
-  });
+  const after = await waitForTabletRepairs(
+    buildView({ desired, world: start, request: everything, memory: initialRunMemory(start) }),
+    {
+      ...{ steps, patienceMs: 100, pollMs: 5, signal: new AbortController().signal },
+      observe: async before => torn(before, counts[Math.min(++looks, counts.length - 1)] ?? 0),
+      onProgress: ({ doing }) => void told.push(doing),
+    },
+  );
   return { told, left: after.cluster.known && after.cluster.value.unhealthy_tablets };
 }
 

@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { DeployError } from '#deploy/error.ts';
-import type { Session } from '#deploy/machine/session.ts';
-import { type Change, runChange } from '#deploy/run/change-password.ts';
-import { Machines } from '#deploy/run/fleet.ts';
+import type { MachineSession } from '#deploy/machine/session.ts';
+import { type PasswordChangeRequest, runPasswordChange } from '#deploy/run/change-password.ts';
+import { ClusterMachines } from '#deploy/run/fleet.ts';
 import { passwordHash } from '#deploy/safe-text/password-hash.ts';
-import type { Ask } from '#deploy/starrocks/cluster-state.ts';
+import type { MachineRoute } from '#deploy/starrocks/cluster-state.ts';
 import { LiveCluster } from '#deploy/starrocks/live-cluster.ts';
 import { formsOf } from '../../e2e/secret-forms.ts';
 import { cluster, deployed, emptyMachine } from '../plan/worlds.ts';
@@ -13,7 +13,7 @@ import { transcript } from '../starrocks/transcript.ts';
 import { runOptions } from './run-options.ts';
 
 const [OLD, NEW] = ['the old "one"', 'the new\\one'] as const;
-const change: Change = {
+const change: PasswordChangeRequest = {
   user: 'root',
   old: OLD,
   wanted: NEW,
@@ -58,15 +58,17 @@ const statements = (begin: string): string[] =>
 
 beforeEach(async () => {
   for (const { address } of desired.hosts) fes.set(address, Object.assign(await fakeFe(answer), { password: OLD }));
-  const asks = [...fes].map(([address, { port }]): Ask => ({ address, clock_skew_ms: 0, forward: () => dial(port) }));
-  vi.spyOn(Machines.prototype, 'observeMachines').mockResolvedValue(deployed(desired).hosts);
+  const asks = [...fes].map(
+    ([address, { port }]): MachineRoute => ({ address, clock_skew_ms: 0, forward: () => dial(port) }),
+  );
+  vi.spyOn(ClusterMachines.prototype, 'observeMachines').mockResolvedValue(deployed(desired).hosts);
   vi.spyOn(LiveCluster.prototype, 'frontends').mockReturnValue(asks);
-  vi.spyOn(Machines.prototype, 'locked', 'get').mockImplementation(() => new Set(locked));
-  vi.spyOn(Machines.prototype, 'open').mockImplementation(async ({ address }) => {
+  vi.spyOn(ClusterMachines.prototype, 'locked', 'get').mockImplementation(() => new Set(locked));
+  vi.spyOn(ClusterMachines.prototype, 'open').mockImplementation(async ({ address }) => {
     locked.push(address);
-    return { lock: async () => ({ locked: true, machine: emptyMachine() }) } as unknown as Session;
+    return { lock: async () => ({ locked: true, machine: emptyMachine() }) } as unknown as MachineSession;
   });
-  vi.spyOn(Machines.prototype, 'record').mockImplementation(async (_addresses, text) => {
+  vi.spyOn(ClusterMachines.prototype, 'record').mockImplementation(async (_addresses, text) => {
     records.push(text);
     return [];
   });
@@ -81,9 +83,9 @@ afterEach(async () => {
 
 const options = runOptions(desired, { mode: 'password', password: OLD, secrets: [OLD, NEW] });
 
-const run = (more: Partial<Change> = {}, dryRun = false) =>
-  runChange({ ...options, dryRun }, { ...change, ...more }, { limitMs: 500, pauseMs: 20 });
-const problems = async (more: Partial<Change> = {}) => {
+const run = (more: Partial<PasswordChangeRequest> = {}, dryRun = false) =>
+  runPasswordChange({ ...options, dryRun }, { ...change, ...more }, { limitMs: 500, pauseMs: 20 });
+const problems = async (more: Partial<PasswordChangeRequest> = {}) => {
   const { outcome, problems } = await run(more);
   return [outcome, ...problems.map(({ code, message }) => `${code} ${message}`)];
 };
@@ -180,10 +182,12 @@ describe('an FE that does not take the new password', () => {
   });
 
   it('is named if its machine was not reached, also that of the leader', async () => {
-    const asks = [...fes].map(([address, { port }]): Ask => ({ address, clock_skew_ms: 0, forward: () => dial(port) }));
+    const asks = [...fes].map(
+      ([address, { port }]): MachineRoute => ({ address, clock_skew_ms: 0, forward: () => dial(port) }),
+    );
     vi.spyOn(LiveCluster.prototype, 'frontends').mockReturnValue(asks.filter(({ address }) => address !== LEADER));
     const gone = new DeployError({ code: 'E_UNREACHABLE', message: 'It is away.', hint: '' });
-    vi.spyOn(Machines.prototype, 'unreached', 'get').mockReturnValue(new Map([[LEADER, gone]]));
+    vi.spyOn(ClusterMachines.prototype, 'unreached', 'get').mockReturnValue(new Map([[LEADER, gone]]));
     const { outcome, dangers } = await run();
     expect([outcome, dangers]).toEqual([
       'changed',
@@ -220,7 +224,7 @@ describe('nothing is changed', () => {
     const gone = (host: string) =>
       new DeployError({ code: 'E_UNREACHABLE', host, message: `${host} is away.`, hint: '' });
     const unreached = new Map(desired.hosts.map(({ address }) => [address, gone(address)]));
-    vi.spyOn(Machines.prototype, 'unreached', 'get').mockReturnValue(unreached);
+    vi.spyOn(ClusterMachines.prototype, 'unreached', 'get').mockReturnValue(unreached);
     const { outcome, problems: found } = await run();
     expect([outcome, found]).toMatchObject([
       'refused',
@@ -238,6 +242,6 @@ describe('nothing is changed', () => {
 });
 
 it('names the machines that did not take the record in one sentence, as a deploy does', async () => {
-  vi.spyOn(Machines.prototype, 'record').mockResolvedValue(['10.0.0.1', '10.0.0.2']);
+  vi.spyOn(ClusterMachines.prototype, 'record').mockResolvedValue(['10.0.0.1', '10.0.0.2']);
   expect((await run()).dangers).toEqual(['The record of this run could not be written on 10.0.0.1, 10.0.0.2.']);
 });

@@ -2,7 +2,7 @@ import type { Duplex } from 'node:stream';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { ClientProbes } from '#deploy/run/client-probes.ts';
 import type { Fleet } from '#deploy/run/contract.ts';
-import { ANSWERED_BY_BACKEND } from '#deploy/starrocks/probe-statements.ts';
+import { BACKEND_PROBE_SQL } from '#deploy/starrocks/probe-statements.ts';
 import type { Operation } from '#deploy/world/operation.ts';
 import { cluster, deployed } from '../plan/worlds.ts';
 import { type FakeFe, fakeFe } from '../starrocks/fake-fe.ts';
@@ -52,7 +52,7 @@ it('begins with the first operation that stops a node, and keeps one session for
   await restart('starrocks-be');
   await isAsked(first, 12);
   const ofEach = ['SELECT 1', 'SET forward_to_leader = true', "SHOW PROC '/'"];
-  expect(new Set(first.statements)).toEqual(new Set([...ofEach, ANSWERED_BY_BACKEND]));
+  expect(new Set(first.statements)).toEqual(new Set([...ofEach, BACKEND_PROBE_SQL]));
   expect([first.open(), second.open()]).toEqual([3, 2]);
   const none = { count: 0, longest_seconds: 0, leader: null };
   const be_reads = { tried: expect.any(Number), failed: 0, pauses: none };
@@ -61,9 +61,9 @@ it('begins with the first operation that stops a node, and keeps one session for
 
 it('counts reads that fail at the BEs while every FE answers, and keeps the first line of the error', async () => {
   const error = 'Backend node not found. Check if any backend node is down.\nbackend: [10.0.0.1 alive: false]';
-  first.answer = second.answer = sql => (sql === ANSWERED_BY_BACKEND ? { error } : answers(sql));
+  first.answer = second.answer = sql => (sql === BACKEND_PROBE_SQL ? { error } : answers(sql));
   await restart('starrocks-be');
-  await becomes(() => second.statements.includes(ANSWERED_BY_BACKEND), true);
+  await becomes(() => second.statements.includes(BACKEND_PROBE_SQL), true);
   const { failed, be_reads, last_error } = probes.end() ?? {};
   expect([failed, be_reads?.failed, last_error]).toEqual([
     {},

@@ -7,7 +7,7 @@ import type { Fleet, OnProgress } from '#deploy/run/contract.ts';
 import { converge } from '#deploy/run/converge.ts';
 import { afterHeartbeats } from '#deploy/world/after-heartbeats.ts';
 import type { Operation } from '#deploy/world/operation.ts';
-import { outcomes } from '#deploy/world/operation.ts';
+import { operationOutcomes } from '#deploy/world/operation.ts';
 import type { Container, World } from '#deploy/world/world.ts';
 import { known, unknown } from '#deploy/world/world.ts';
 import {
@@ -52,7 +52,7 @@ class ModelFleet implements Fleet {
   run = async (operation: Operation): Promise<void> => {
     const what = this.before(operation, this.done.length);
     this.done.push(operation);
-    const { done, cutOff } = outcomes(operation, this.#desired, this.world);
+    const { done, cutOff } = operationOutcomes(operation, this.#desired, this.world);
     if (what === 'do') {
       this.world = operation.kind === 'activate' ? this.#newerStart(operation, done) : done;
       return;

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { questions } from '#deploy/diagnose/questions.ts';
-import { explain } from '#deploy/run/ask-machines.ts';
-import type { Machines } from '#deploy/run/fleet.ts';
-import { newState, type RunOptions } from '#deploy/run/run-state.ts';
+import { diagnosisQuestions } from '#deploy/diagnose/questions.ts';
+import { diagnoseRun } from '#deploy/run/ask-machines.ts';
+import type { ClusterMachines } from '#deploy/run/fleet.ts';
+import { newRunState, type RunOptions } from '#deploy/run/run-state.ts';
 import { desired, FE, worldWith } from '../diagnose/sick.ts';
 
 const SECRET = 'correct horse battery staple';
@@ -11,15 +11,17 @@ it('a secret in a log is struck out before the line is cut in the middle of it',
   const world = worldWith(FE, {});
   const line = `ERROR ${'x'.repeat(280)} ${SECRET} Permission denied`;
   const answer = (address: string): string => {
-    const texts = (questions(desired, world).get(address) ?? []).map(({ kind }) => (kind === 'log' ? line : ''));
+    const texts = (diagnosisQuestions(desired, world).get(address) ?? []).map(({ kind }) =>
+      kind === 'log' ? line : '',
+    );
     const lines = [['begin', 'starrocks-ha\n'], ...texts.map(text => ['answer', text]), ['end', 'ok\n']];
     return lines.map(([name, text = '']) => `${name} ${Buffer.from(text).toString('base64')}`).join('\n');
   };
   const exec = async ({ address }: { address: string }) => ({ stdout: answer(address) });
   const machines = { connections: { exec } };
-  const state = { ...newState(), world };
+  const state = { ...newRunState(), world };
   const options = { mode: 'diagnose', desired: { cluster: desired }, secrets: [SECRET] } as unknown as RunOptions;
-  await explain(options, machines as unknown as Machines, state);
+  await diagnoseRun(options, machines as unknown as ClusterMachines, state);
   const seen = state.diagnoses.find(one => one.code === 'D_PERMISSION')?.seen ?? '';
   expect(seen).toContain('x ***');
   expect(seen).not.toContain('correct');

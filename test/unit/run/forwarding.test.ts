@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { Machines } from '#deploy/run/fleet.ts';
+import { ClusterMachines } from '#deploy/run/fleet.ts';
 import { cluster } from '../plan/worlds.ts';
 import { describeWithSshd, Sshds } from '../ssh/sshd.ts';
 import { runOptions } from './run-options.ts';
@@ -23,7 +23,7 @@ describeWithSshd('a machine that carries nothing yet', () => {
     const hosts = desired.hosts.map(host => ({ ...host, address: '127.0.0.1', ssh, deploy_dir: folder }));
     const options = runOptions({ ...desired, hosts });
     const credentials = { privateKey: sshds.key('client').private, passphrase: null };
-    const machines = new Machines({ ...options, connection: { ...options.connection, credentials } });
+    const machines = new ClusterMachines({ ...options, connection: { ...options.connection, credentials } });
     try {
       const world = await machines.connect();
       return { seen: world.hosts['127.0.0.1'], problem: machines.unreached.get('127.0.0.1')?.problem };

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { GRACE_MS, Grace } from '#deploy/run/grace.ts';
+import { GRACE_MS, GracePeriod } from '#deploy/run/grace.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -8,7 +8,7 @@ const endless = new Promise<string>(() => undefined);
 
 describe('a run that may be cancelled', () => {
   it('waits for its work without limit as long as it is not', async () => {
-    const grace = Grace.of(new AbortController().signal);
+    const grace = GracePeriod.of(new AbortController().signal);
     const work = new Promise<string>(done => setTimeout(done, 3_600_000, 'done'));
     const got = grace.within(100, work);
     await vi.advanceTimersByTimeAsync(3_600_000);
@@ -17,12 +17,12 @@ describe('a run that may be cancelled', () => {
 
   it('gives all its work together one time after the cancellation', async () => {
     const cancel = new AbortController();
-    const grace = Grace.of(cancel.signal);
+    const grace = GracePeriod.of(cancel.signal);
     const first = grace.within(1000, endless);
     cancel.abort();
     await vi.advanceTimersByTimeAsync(1000);
     expect(await first).toBeNull();
-    const second = Grace.of(cancel.signal).within(1500, endless);
+    const second = GracePeriod.of(cancel.signal).within(1500, endless);
     await vi.advanceTimersByTimeAsync(500);
     expect(await second).toBeNull();
     await vi.advanceTimersByTimeAsync(1000);
@@ -37,7 +37,7 @@ describe('a run that may be cancelled', () => {
 
   it('takes what comes in time, and the failure of what fails', async () => {
     const cancel = new AbortController();
-    const grace = Grace.of(cancel.signal);
+    const grace = GracePeriod.of(cancel.signal);
     cancel.abort();
     expect(await grace.within(1000, Promise.resolve('done'))).toBe('done');
     await expect(grace.within(1000, Promise.reject(new Error('lost')))).rejects.toThrow('lost');

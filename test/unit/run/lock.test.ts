@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { OnProgress } from '#deploy/run/contract.ts';
-import { type Lockable, lockHosts } from '#deploy/run/lock.ts';
+import { type LockableMachines, lockHosts } from '#deploy/run/lock.ts';
 import { type LockOwner, unknown, type World } from '#deploy/world/world.ts';
 import { cluster, deployed, emptyMachine, emptyWorld, withMachine } from '../plan/worlds.ts';
 import { problemOf } from '../problem-of.ts';
@@ -20,7 +20,7 @@ class Locks {
   readonly said: string[] = [];
 
   /** What one run sees of the machines. */
-  of(run: string): Lockable {
+  of(run: string): LockableMachines {
     return {
       open: async ({ address }) => ({
         lock: async () => {

@@ -1,13 +1,13 @@
 import { expect, it, vi } from 'vitest';
 import { DeployError } from '#deploy/error.ts';
-import { Sessions } from '#deploy/machine/sessions.ts';
-import { Machines } from '#deploy/run/fleet.ts';
+import { MachineSessions } from '#deploy/machine/sessions.ts';
+import { ClusterMachines } from '#deploy/run/fleet.ts';
 import { cluster } from '../plan/worlds.ts';
 import { problemOf } from '../problem-of.ts';
 import { runOptions } from './run-options.ts';
 
 /** A run that has reached nobody. */
-const machines = () => new Machines(runOptions(cluster([{}, {}, {}])));
+const machines = () => new ClusterMachines(runOptions(cluster([{}, {}, {}])));
 
 it('a statement that no FE can be reached for says which kind of machine is missing', async () => {
   const running = machines().run({ kind: 'sql', statement: { kind: 'createImage', when: 'before' } }, 'more');
@@ -20,7 +20,7 @@ it('nothing is done to a machine whose lock this run does not hold', async () =>
 });
 
 it('a node that does not take a setting is remembered on its machine, and the run tells why', async () => {
-  const asked = vi.spyOn(Sessions.prototype, 'run').mockResolvedValue();
+  const asked = vi.spyOn(MachineSessions.prototype, 'run').mockResolvedValue();
   const all = machines();
   const refusal = new DeployError({ code: 'E_SETTING', message: 'It still has 5000.', hint: '' });
   vi.spyOn(all.live, 'apply').mockRejectedValue(refusal);

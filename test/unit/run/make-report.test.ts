@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { exitCode } from '#deploy/cli/terminal-options.ts';
+import { exitCodeOfReport } from '#deploy/cli/terminal-options.ts';
 import { DeployError, type Problem } from '#deploy/error.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { summary } from '#deploy/report/summary.ts';
-import { failsItsJob, hasChanges, verdict } from '#deploy/report/verdict.ts';
+import { jobSummary } from '#deploy/report/summary.ts';
+import { failsWorkflowJob, hasChanges, runVerdict } from '#deploy/report/verdict.ts';
 import type { StepRecord } from '#deploy/run/contract.ts';
-import { runReport } from '#deploy/run/make-report.ts';
-import { newState, type RunState } from '#deploy/run/run-state.ts';
+import { buildRunReport } from '#deploy/run/make-report.ts';
+import { newRunState, type RunState } from '#deploy/run/run-state.ts';
 import { type Step, stepTitle } from '#deploy/world/step.ts';
 import { known, type World } from '#deploy/world/world.ts';
 import { cluster, deployed, everything, meets, withMachine } from '../plan/worlds.ts';
@@ -37,16 +37,16 @@ const unreached = new DeployError({
 });
 
 function reported(state: Partial<RunState>, more: readonly (readonly [string, DeployError])[] = []): RunReport {
-  return runReport(
+  return buildRunReport(
     runOptions(desired),
     { unreached: new Map(more) },
-    { ...newState(), started: new Date(0), before: world, world, plan, ...state },
+    { ...newRunState(), started: new Date(0), before: world, world, plan, ...state },
   );
 }
 
 /** The hosts of the summary, as a reader sees the table. */
 function hosts(...given: Parameters<typeof reported>): string[] {
-  return [...summary(reported(...given)).matchAll(/^\| (10\.0\.0\.\S+) \| \S+ (.*) \|$/gm)].map(([, host, said]) =>
+  return [...jobSummary(reported(...given)).matchAll(/^\| (10\.0\.0\.\S+) \| \S+ (.*) \|$/gm)].map(([, host, said]) =>
     `${host?.replaceAll('&#8288;', '')} ${said}`
       .replace(/&#(\d+);/g, (_, code) => String.fromCharCode(code))
       .replace(/<!-- -->/g, ''),
@@ -129,7 +129,7 @@ describe('a run that leaves one machine alone', () => {
     const records = does === 'nothing' ? [] : steps.map(step => record(step, 'done'));
     const report = reported({ before: met, world: met, plan: now, waiting: now.waiting, records });
     const codes = [report.problems, report.waiting ?? []].map(all => all.map(({ code }) => code));
-    return { report, told: [report.outcome, exitCode(report), ...codes] };
+    return { report, told: [report.outcome, exitCodeOfReport(report), ...codes] };
   };
 
   it('fails after everything else if that machine does not work', () => {
@@ -137,27 +137,27 @@ describe('a run that leaves one machine alone', () => {
     expect(told).toEqual(['failed', 1, ['E_MEMORY'], []]);
     expect(report.steps.map(({ host }) => host)).toEqual(expect.arrayContaining(['10.0.0.1', '10.0.0.3']));
     expect(report.hosts.map(({ outcome }) => outcome).slice(0, 3)).toEqual(['applied', 'failed', 'applied']);
-    expect(summary(report).match(/E_MEMORY/g)).toHaveLength(1);
+    expect(jobSummary(report).match(/E_MEMORY/g)).toHaveLength(1);
   });
 
   it('is refused if there was nothing else to do', () => {
     const { report, told } = ended(full(deployed(desired)), 'nothing');
     expect(told).toEqual(['refused', 1, ['E_MEMORY'], []]);
-    expect([hasChanges(report), failsItsJob({ ...report, mode: 'plan' })]).toEqual([false, true]);
+    expect([hasChanges(report), failsWorkflowJob({ ...report, mode: 'plan' })]).toEqual([false, true]);
   });
 
   it('shows before what it would do, and that it would fail', () => {
     const { report, told } = ended(full(world), 'nothing');
     expect(told).toEqual(['refused', 1, ['E_MEMORY'], []]);
     // The job of a deploy begins only after a plan that has changes.
-    expect([hasChanges(report), failsItsJob({ ...report, mode: 'plan' }), failsItsJob(report)]).toEqual([
+    expect([hasChanges(report), failsWorkflowJob({ ...report, mode: 'plan' }), failsWorkflowJob(report)]).toEqual([
       true,
       false,
       true,
     ]);
     const title = 'analytics: restarts 2 BEs (starrocks-be.env differs), and then fails on 10.0.0.2';
-    expect(verdict(report)).toContain(`${title}: FE heap`);
-    expect(summary(report)).toContain(`## ❌ ${title}\n`);
+    expect(runVerdict(report)).toContain(`${title}: FE heap`);
+    expect(jobSummary(report)).toContain(`## ❌ ${title}\n`);
   });
 
   it('ends well if a person has to decide about that machine', () => {
@@ -168,8 +168,8 @@ describe('a run that leaves one machine alone', () => {
 describe('a run for some hosts only', () => {
   const chosen = (hosts: readonly string[] | null): readonly string[] | undefined => {
     const request = { ...everything, hosts: hosts === null ? null : new Set(hosts) };
-    const state = { ...newState(), before: world, world, plan };
-    return runReport(runOptions(desired, { request }), { unreached: new Map() }, state).elsewhere;
+    const state = { ...newRunState(), before: world, world, plan };
+    return buildRunReport(runOptions(desired, { request }), { unreached: new Map() }, state).elsewhere;
   };
 
   it('names those that still differ; one for all of them has none left out', () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { oldComposeFiles } from '#deploy/run/old-compose-files.ts';
+import { oldComposeFileNotes } from '#deploy/run/old-compose-files.ts';
 import { cluster, deployed } from '../plan/worlds.ts';
 
 it('a person who hands a cluster over is told which files would start it again', () => {
@@ -25,8 +25,8 @@ it('a person who hands a cluster over is told which files would start it again',
     ]),
   );
   const before = { ...world, hosts };
-  expect(oldComposeFiles({ mode: 'adopt', desired }, before)).toEqual([
+  expect(oldComposeFileNotes({ mode: 'adopt', desired }, before)).toEqual([
     `${file} on 10.0.0.1–3 is no longer used: rename it.`,
   ]);
-  expect(oldComposeFiles({ mode: 'deploy', desired }, before)).toEqual([]);
+  expect(oldComposeFileNotes({ mode: 'deploy', desired }, before)).toEqual([]);
 });

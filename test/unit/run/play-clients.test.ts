@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { Machines } from '#deploy/run/fleet.ts';
-import { type Clients, endClients, playClients } from '#deploy/run/play-clients.ts';
+import type { ClusterMachines } from '#deploy/run/fleet.ts';
+import { type SimulatedClients, startSimulatedClients, stopSimulatedClients } from '#deploy/run/play-clients.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
 import type { WrittenRows } from '#deploy/verify/interruption.ts';
 import type { Operation } from '#deploy/world/operation.ts';
@@ -13,7 +13,7 @@ const measured = { probes: 10, failed: {}, reads: none, writes: none };
 
 /** What a run learns from clients that have found this. */
 const ended = (rows?: WrittenRows) =>
-  endClients(
+  stopSimulatedClients(
     { signal: new AbortController().signal },
     { probes: { end: () => measured }, ...(rows && { rows: { finish: async () => rows, failure: 'No alive nodes' } }) },
     false,
@@ -44,9 +44,9 @@ it('writes the first row before the first node stops, because a BE that is down 
     signal: new AbortController().signal,
   } as unknown as RunOptions;
   const frontends = [{ address: '10.0.0.1', clock_skew_ms: 0, forward: () => fe.connect() }];
-  const clients: Clients = {};
-  const machines = { live: { frontends: () => frontends, proxies: () => [] } } as unknown as Machines;
-  const { before } = playClients(options, machines, clients, deployed(desired));
+  const clients: SimulatedClients = {};
+  const machines = { live: { frontends: () => frontends, proxies: () => [] } } as unknown as ClusterMachines;
+  const { before } = startSimulatedClients(options, machines, clients, deployed(desired));
   const step = (operation: Operation) => [{ operations: [operation] }] as unknown as Step[];
   const restart: Operation = { kind: 'restart', host: '10.0.0.2', service: 'starrocks-be', expects: '' };
 
@@ -55,7 +55,7 @@ it('writes the first row before the first node stops, because a BE that is down 
   // Nothing was waited for, so nothing needs another look.
   expect(await before(step(restart))).toBe(false);
   // The run ends before it stops a node, and leaves no table.
-  await endClients(options, clients, false);
+  await stopSimulatedClients(options, clients, false);
   expect(fe.statements.at(-1)).toMatch(/^DROP DATABASE/);
   await fe.close();
 });

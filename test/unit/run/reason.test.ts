@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { approvalText } from '#deploy/run/approval-text.ts';
+import { encodeApproval } from '#deploy/run/approval-text.ts';
 import type { RunInput } from '#deploy/run/start.ts';
 import type { Verb } from '#deploy/verbs.ts';
 import { Project } from '../../e2e/project.ts';
@@ -24,7 +24,7 @@ function whyOf(mode: Verb, changes: Partial<RunInput>, event?: string): Promise<
 }
 
 describe('the reason of a run', () => {
-  const approved = approvalText({ format: 1, tree: '', digest: '', steps: [] });
+  const approved = encodeApproval({ format: 1, tree: '', digest: '', steps: [] });
 
   it.each<[Verb]>([['restart'], ['reboot'], ['register'], ['drop'], ['stop'], ['start'], ['adopt'], ['unlock']])(
     '%s is refused without one, and looks without one',

@@ -2,10 +2,15 @@ import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { findClusters } from '#compiler/command/find-clusters.ts';
-import { publishReview, reviewFailed, reviewPullRequest, reviewRemoved } from '#deploy/action/review-pull-request.ts';
+import {
+  commentOnFailedReview,
+  commentsOnRemovedClusters,
+  publishReviewComment,
+  reviewPullRequest,
+} from '#deploy/action/review-pull-request.ts';
 import { DeployError } from '#deploy/error.ts';
-import { escaped } from '#deploy/report/markdown.ts';
-import { fingerprint } from '#deploy/ssh/known-hosts.ts';
+import { escapeMarkdown } from '#deploy/report/markdown.ts';
+import { keyFingerprint } from '#deploy/ssh/known-hosts.ts';
 import { Project } from '../../e2e/project.ts';
 import { GitHubServer } from '../../github/server.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
@@ -88,8 +93,8 @@ describe('a pull request', () => {
     try {
       server.heads.set(7, newer);
       const env = { GITHUB_REPOSITORY: 'acme/infra', GITHUB_API_URL: server.url };
-      expect(await publishReview(second, 'token', env)).toBe('The comment was written.');
-      expect(await publishReview(first, 'token', env)).toBe(
+      expect(await publishReviewComment(second, 'token', env)).toBe('The comment was written.');
+      expect(await publishReviewComment(first, 'token', env)).toBe(
         'The comment was not updated, because the pull request has a newer commit.',
       );
       expect(server.comments.map(one => one.body)).toEqual([second.comment]);
@@ -107,10 +112,10 @@ describe('a pull request', () => {
     const server = await GitHubServer.start();
     try {
       const env = { GITHUB_REPOSITORY: 'acme/infra', GITHUB_API_URL: server.url };
-      expect(await publishReview(idle, 'token', env)).toBe('There is no comment, because nothing changes.');
+      expect(await publishReviewComment(idle, 'token', env)).toBe('There is no comment, because nothing changes.');
       expect(server.comments).toEqual([]);
-      await publishReview(busy, 'token', env);
-      expect(await publishReview(idle, 'token', env)).toBe('The comment was updated.');
+      await publishReviewComment(busy, 'token', env);
+      expect(await publishReviewComment(idle, 'token', env)).toBe('The comment was updated.');
       expect(server.comments.map(one => one.body)).toEqual([idle.comment]);
     } finally {
       await server.stop();
@@ -125,12 +130,12 @@ describe('a pull request', () => {
     const places = { clusterFile: 'clusters/production/cluster.yaml', generated: 'clusters/production/generated' };
     const found = await reviewPullRequest({ ...input, ...places }, event(git('rev-parse', 'HEAD'), opened));
     expect([found.headline, found.changes]).toEqual(['changes nothing on any machine', false]);
-    expect(await reviewRemoved(findClusters('.'), '', event('', opened))).toEqual([]);
+    expect(await commentsOnRemovedClusters(findClusters('.'), '', event('', opened))).toEqual([]);
   });
 
   it('that removes a cluster is told that its machines run on', async () => {
     const opened = commit(yaml(three));
-    const removed = (file: string) => reviewRemoved([{ declares: null, file }], '', event('', opened));
+    const removed = (file: string) => commentsOnRemovedClusters([{ declares: null, file }], '', event('', opened));
     // Its file is there, and has an error.
     expect(await removed('cluster.yaml')).toEqual([]);
     const [told, ...more] = await removed('clusters/staging/cluster.yaml');
@@ -144,7 +149,7 @@ describe('a pull request', () => {
       const [type = '', base64 = ''] = keyPair().public.trim().split(' ');
       return {
         line: `${name} ${type} ${base64}\n`,
-        shown: `${name} (${type} ${fingerprint(Buffer.from(base64, 'base64'))})`,
+        shown: `${name} (${type} ${keyFingerprint(Buffer.from(base64, 'base64'))})`,
       };
     });
     const [old, forged] = keys;
@@ -162,9 +167,9 @@ describe('a pull request', () => {
     const [, warning = ''] = comment.split('> [!WARNING]\n');
     expect(warning.split('\n').slice(0, 2)).toEqual([
       expect.stringContaining(
-        `> The deploy would trust other host keys: ${escaped(forged.shown)}. A machine with such a key`,
+        `> The deploy would trust other host keys: ${escapeMarkdown(forged.shown)}. A machine with such a key`,
       ),
-      expect.stringContaining(`> The deploy would no longer trust the host keys ${escaped(old.shown)}.`),
+      expect.stringContaining(`> The deploy would no longer trust the host keys ${escapeMarkdown(old.shown)}.`),
     ]);
   });
 
@@ -199,15 +204,15 @@ describe('a pull request', () => {
     );
     expect(problem?.code).toBe(code);
     if (problem === null) throw new Error('it was reviewed');
-    const told = await reviewFailed(problem, input, event(head, baseOf(opened)));
+    const told = await commentOnFailedReview(problem, input, event(head, baseOf(opened)));
     if (told === null) throw new Error('nobody knows whose plan this is');
     const server = await GitHubServer.start();
     try {
       server.heads.set(7, older);
       const env = { GITHUB_REPOSITORY: 'acme/infra', GITHUB_API_URL: server.url };
-      await publishReview(first, 'token', env);
+      await publishReviewComment(first, 'token', env);
       server.heads.set(7, head);
-      expect(await publishReview(told, 'token', env)).toBe('The comment was updated.');
+      expect(await publishReviewComment(told, 'token', env)).toBe('The comment was updated.');
       expect(server.comments.length).toBe(1);
       const [{ body = '' } = {}] = server.comments;
       expect(body).toContain('## ❌ analytics: planning failed\n');
@@ -229,6 +234,6 @@ describe('a pull request', () => {
       message: 'It is missing.',
       hint: '',
     };
-    expect(await reviewFailed(problem, input, event(git('rev-parse', 'HEAD'), ''))).toBeNull();
+    expect(await commentOnFailedReview(problem, input, event(git('rev-parse', 'HEAD'), ''))).toBeNull();
   });
 });

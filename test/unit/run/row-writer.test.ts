@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { RowWriter, removeLeftRows } from '#deploy/run/row-writer.ts';
+import { dropLeftoverTestRows, RowWriter } from '#deploy/run/row-writer.ts';
 import type { WriteKind } from '#deploy/starrocks/row-statements.ts';
 import { errorHeadline } from '#deploy/starrocks/sql-failure.ts';
 import { type Answer, dial, type FakeFe, fakeFe } from '../starrocks/fake-fe.ts';
@@ -162,9 +162,9 @@ it('takes no row for lost that nobody can read', async () => {
 
 it('removes what a killed run has left, and sends nothing but a question if there is nothing', async () => {
   tables = { acknowledged: [1, 2] };
-  await removeLeftRows(access);
+  await dropLeftoverTestRows(access);
   expect(tables).toBe(null);
   const before = fe.statements.length;
-  await removeLeftRows(access);
+  await dropLeftoverTestRows(access);
   expect(fe.statements.slice(before)).toEqual(["SHOW DATABASES LIKE 'starrocks_ha_write_check'"]);
 });

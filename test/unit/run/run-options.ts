@@ -1,6 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
-import { counting } from '#deploy/ssh/counters.ts';
+import { newSshCounters } from '#deploy/ssh/counters.ts';
 import { everything } from '../plan/worlds.ts';
 
 /** A deploy of the whole cluster from a terminal, without a clone and without a key for any machine. */
@@ -12,7 +12,12 @@ export function runOptions(cluster: ClusterJson, more: Partial<RunOptions> = {})
     provenance: { repository: 'us/here', commit: '', run: 'ada@laptop', actor: 'ada' },
     ...{ generated: '', clone: '', headOfMain: async () => null, request: everything, approved: null, why: null },
     ...{ dryRun: false, checkWrites: false, password: null, parallelism: 1, onProgress: () => undefined, signal },
-    connection: { credentials: { privateKey: '', passphrase: null }, knownHosts: [], counters: counting(), signal },
+    connection: {
+      credentials: { privateKey: '', passphrase: null },
+      knownHosts: [],
+      counters: newSshCounters(),
+      signal,
+    },
     secrets: [],
     ...more,
   };

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import type { Session } from '#deploy/machine/session.ts';
+import type { MachineSession } from '#deploy/machine/session.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import type { Step } from '#deploy/world/step.ts';
 import { unknown, type World } from '#deploy/world/world.ts';
@@ -13,8 +13,8 @@ vi.doMock(import('#deploy/plan/next.ts'), async original => {
   const real = await original();
   return {
     ...real,
-    next: situation => {
-      const decision = real.next(situation);
+    decideNext: situation => {
+      const decision = real.decideNext(situation);
       if (decision.kind !== 'wave') return decision;
       const everywhere = (step: Step) =>
         situation.desired.hosts.map(({ address: host }) => ({
@@ -31,10 +31,10 @@ vi.doMock(import('#deploy/plan/next.ts'), async original => {
 /** As git names them once a leader shows their rows. */
 let inHistory: CompiledHost[] = [];
 vi.doMock(import('#deploy/repository/leaving-hosts.ts'), () => ({
-  leavingHosts: async (_: string, __: ClusterJson, world: World) => (world.cluster.known ? inHistory : []),
+  findLeavingHosts: async (_: string, __: ClusterJson, world: World) => (world.cluster.known ? inHistory : []),
 }));
-const { Machines } = await import('#deploy/run/fleet.ts');
-const { run } = await import('#deploy/run/run.ts');
+const { ClusterMachines: Machines } = await import('#deploy/run/fleet.ts');
+const { executeRun } = await import('#deploy/run/run.ts');
 // Other files run in this process, too, and need the real one.
 vi.doUnmock('#deploy/plan/next.ts');
 vi.doUnmock('#deploy/repository/leaving-hosts.ts');
@@ -50,14 +50,14 @@ const changed = both('x', 'x');
 const met = (was: ClusterJson): World => meets(changed, deployed(was));
 
 const deploy = (doing: (string | null)[] = []): Promise<RunReport> =>
-  run(runOptions(changed, { onProgress: event => void doing.push(event.doing) }));
+  executeRun(runOptions(changed, { onProgress: event => void doing.push(event.doing) }));
 
 /** Every machine gives its lock, and answers as in this world. */
 const lockable = (world: World) =>
   vi.spyOn(Machines.prototype, 'open').mockImplementation(async ({ address }) => {
     const machine = world.hosts[address];
     if (machine?.known !== true) throw new Error(address);
-    return { lock: async () => ({ locked: true, machine: machine.value }) } as unknown as Session;
+    return { lock: async () => ({ locked: true, machine: machine.value }) } as unknown as MachineSession;
   });
 
 it('begins only once StarRocks has repaired the tablets that another run has left', async () => {

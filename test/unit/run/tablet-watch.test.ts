@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { TabletWatch } from '#deploy/run/tablet-watch.ts';
-import { lookAt } from '#deploy/world/situation.ts';
+import { readOnlyView } from '#deploy/world/situation.ts';
 import type { UnhealthyTablet } from '#deploy/world/unhealthy-tablets.ts';
 import { type Known, known, unknown } from '#deploy/world/world.ts';
 import { cluster, deployed, meets, plannedSteps, uploaded, withUnhealthy } from '../plan/worlds.ts';
@@ -35,7 +35,7 @@ function watching(answers: readonly Answer[], { limitMs = 60_000, policy = {}, s
     pollMs: 0,
     describeEveryMs: 0,
   });
-  const v = lookAt(desired, world);
+  const v = readOnlyView(desired, world);
   return { told, watch, v, holdsBack: () => watch.before(plannedSteps(desired, world).slice(0, 1), v) };
 }
 

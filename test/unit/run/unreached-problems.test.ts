@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { DeployError } from '#deploy/error.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { unreachedProblems, withoutConsequences } from '#deploy/run/unreached-problems.ts';
+import { unreachedProblems, withoutFollowUpProblems } from '#deploy/run/unreached-problems.ts';
 import { unknown } from '#deploy/world/world.ts';
 import { cluster, emptyWorld, everything } from '../plan/worlds.ts';
 
@@ -38,7 +38,7 @@ describe('machines that were not reached', () => {
     expect(problems).toHaveLength(1);
     expect(JSON.stringify(problems)).not.toMatch(/data away|recovery/);
     const unreached = unreachedProblems(new Map([failure('E_UNREACHABLE', '10.0.0.1')]), null);
-    expect(withoutConsequences(problems, unreached)).toEqual([]);
-    expect(withoutConsequences(problems, [])).toEqual(problems);
+    expect(withoutFollowUpProblems(problems, unreached)).toEqual([]);
+    expect(withoutFollowUpProblems(problems, [])).toEqual(problems);
   });
 });

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { redact, redactData } from '#deploy/safe-text/redact.ts';
+import { redactData, redactText } from '#deploy/safe-text/redact.ts';
 
 const secret = `p w'"d/+\\ü`;
 const base64 = (text: string) => Buffer.from(text).toString('base64');
@@ -17,7 +17,7 @@ test.each([
   ['in base64 with one before and some after', base64(`r${secret}tail`)],
   ['in an SQL literal', `SET PASSWORD = PASSWORD('p w\\'"d/+\\\\ü')`],
 ])('a secret %s is struck out', (_, text) => {
-  const clean = redact(`before ${text} after`, [secret]);
+  const clean = redactText(`before ${text} after`, [secret]);
   expect(clean).toContain('***');
   expect(clean).toMatch(/^before .*after$/);
   for (const form of [secret, encodeURIComponent(secret), base64(secret), base64(secret).slice(0, -4)]) {
@@ -27,21 +27,23 @@ test.each([
 
 test('a private key is struck out line by line', () => {
   const lines = ['-----BEGIN OPENSSH PRIVATE KEY-----', 'b3BlbnNzaC1rZXktdjEAAAAABG5vbmU', 'AAAAAAAAAAtzc2gtZWQy'];
-  const clean = redact(`ssh2 says: bad line ${lines[1]}.`, [`${lines.join('\n')}\n`]);
+  const clean = redactText(`ssh2 says: bad line ${lines[1]}.`, [`${lines.join('\n')}\n`]);
   expect(clean).toBe('ssh2 says: bad line ***.');
 });
 
 test('the hash of a password, which FEs log, is struck out', () => {
-  expect(redact("SET PASSWORD = '*6BB4837EB74329105EE4568DDA7DC67ED2CA2AD9'", ['123456'])).toBe("SET PASSWORD = '***'");
+  expect(redactText("SET PASSWORD = '*6BB4837EB74329105EE4568DDA7DC67ED2CA2AD9'", ['123456'])).toBe(
+    "SET PASSWORD = '***'",
+  );
 });
 
 test('a secret that holds another one is struck out whole', () => {
-  expect(redact('it was secretary', ['secret', 'secretary'])).toBe('it was ***');
+  expect(redactText('it was secretary', ['secret', 'secretary'])).toBe('it was ***');
 });
 
 test('no secret and an empty one change nothing', () => {
-  expect(redact('text', [])).toBe('text');
-  expect(redact('text', [''])).toBe('text');
+  expect(redactText('text', [])).toBe('text');
+  expect(redactText('text', [''])).toBe('text');
 });
 
 test('whatever the secret, it does not stand in the text any more', () => {
@@ -49,7 +51,7 @@ test('whatever the secret, it does not stand in the text any more', () => {
     fc.property(fc.string({ minLength: 4 }), fc.string(), fc.string(), (one, before, after) => {
       fc.pre(!'***'.includes(one) && one.trim() !== '' && !before.includes('*') && !after.includes('*'));
       fc.pre(!one.includes('*'));
-      return !redact(`${before}${one}${after}`, [one]).includes(one);
+      return !redactText(`${before}${one}${after}`, [one]).includes(one);
     }),
   );
 });

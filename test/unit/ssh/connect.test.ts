@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { DeployError, type Problem } from '#deploy/error.ts';
-import { closedPort } from '#deploy/ssh/closed-port.ts';
-import { type Connection, type ConnectOptions, connect } from '#deploy/ssh/connect.ts';
-import { counting } from '#deploy/ssh/counters.ts';
-import type { Credentials } from '#deploy/ssh/credentials.ts';
+import { isPortClosed } from '#deploy/ssh/closed-port.ts';
+import { openSshConnection, type SshConnection, type SshConnectOptions } from '#deploy/ssh/connect.ts';
+import { newSshCounters } from '#deploy/ssh/counters.ts';
+import type { SshCredentials } from '#deploy/ssh/credentials.ts';
 import { fetchHostKey } from '#deploy/ssh/fetch-host-key.ts';
 import { Keyring } from '#deploy/ssh/keyring.ts';
-import { fingerprint } from '#deploy/ssh/known-hosts.ts';
+import { keyFingerprint } from '#deploy/ssh/known-hosts.ts';
 import { agentKey, FileKey } from '#deploy/ssh/own-key.ts';
 import { lockedKey } from '../../e2e/locked-key.ts';
 import { SshAgent } from '../../sandbox/ssh-agent.ts';
@@ -24,7 +24,7 @@ const limits = { timeoutMs: 10_000, maxBytes: 2 ** 20 };
 describeWithSshd('a connection to a real sshd', () => {
   let sshds: Sshds;
   let there: { readonly port: number; readonly hostKey: string };
-  const open: Connection[] = [];
+  const open: SshConnection[] = [];
   const agents: SshAgent[] = [];
   const blob = (text: string): Buffer => Buffer.from(text.split(' ')[1] ?? '', 'base64');
   /** ssh-agent with the keys of these names. */
@@ -45,16 +45,16 @@ describeWithSshd('a connection to a real sshd', () => {
     sshds.stop();
   });
 
-  const options = (more: Partial<ConnectOptions> = {}): ConnectOptions => ({
+  const options = (more: Partial<SshConnectOptions> = {}): SshConnectOptions => ({
     credentials: { privateKey: sshds.key('client').private, passphrase: null },
     knownHosts: [],
-    counters: counting(),
+    counters: newSshCounters(),
     signal: new AbortController().signal,
     bastions: new Map(),
     limitSeconds: 10,
     ...more,
   });
-  type Access = Parameters<typeof connect>[0];
+  type Access = Parameters<typeof openSshConnection>[0];
   const access = (more: Partial<Access> = {}): Access => ({
     address: '10.0.0.1',
     host: '127.0.0.1',
@@ -65,8 +65,8 @@ describeWithSshd('a connection to a real sshd', () => {
     bastion: null,
     ...more,
   });
-  async function connected(more: Partial<Access> = {}, also: Partial<ConnectOptions> = {}): Promise<Connection> {
-    const connection = await connect(access(more), options(also));
+  async function connected(more: Partial<Access> = {}, also: Partial<SshConnectOptions> = {}): Promise<SshConnection> {
+    const connection = await openSshConnection(access(more), options(also));
     open.push(connection);
     return connection;
   }
@@ -92,7 +92,7 @@ describeWithSshd('a connection to a real sshd', () => {
   });
 
   it('counts connections, commands and forwards', async () => {
-    const counters = counting();
+    const counters = newSshCounters();
     const connection = await connected({}, { counters });
     await connection.exec('true', limits);
     await connection.exec('true', limits);
@@ -127,7 +127,7 @@ describeWithSshd('a connection to a real sshd', () => {
     const place = 'into ~/.ssh/authorized_keys of that user on that machine, or correct `ssh.user`.';
     const inTerminal =
       '`--identity FILE` chooses another key. ~/.ssh/config is not read: write what it says about your machines into cluster.yaml (`ssh`).';
-    const refused = async (credentials: Credentials): Promise<Problem> => {
+    const refused = async (credentials: SshCredentials): Promise<Problem> => {
       const { message, ...rest } = await problemOf(connected({}, { credentials }));
       const start = `[127.0.0.1]:${there.port} does not let ${sshds.user} in with `;
       expect(message.slice(0, start.length)).toBe(start);
@@ -136,7 +136,7 @@ describeWithSshd('a connection to a real sshd', () => {
 
     it('names the key by its fingerprint, and in a terminal by where it comes from', async () => {
       const { private: privateKey, public: text } = sshds.key('stranger');
-      const mark = fingerprint(blob(text));
+      const mark = keyFingerprint(blob(text));
       const common = { code: 'E_AUTH', host: '10.0.0.1', step: 'connect' };
       expect(await refused({ privateKey, passphrase: null })).toEqual({
         ...common,
@@ -200,7 +200,7 @@ describeWithSshd('a connection to a real sshd', () => {
 
   describe('with more keys than the server lets anybody try', () => {
     it('tries the others in a second login, and begins with the right one on all other machines', async () => {
-      const counters = counting();
+      const counters = newSshCounters();
       const credentials = withAgent(...strangers(7), 'client');
       const hosts = await Promise.all([1, 2, 3, 4].map(() => connected({}, { credentials, counters })));
       for (const host of hosts) expect((await host.exec('echo in', limits)).stdout).toBe('in\n');
@@ -209,7 +209,7 @@ describeWithSshd('a connection to a real sshd', () => {
 
     it('stops before the server refuses this address, and says how to choose a key', async () => {
       const strict = await sshds.start('strict', 'MaxAuthTries 2');
-      const counters = counting();
+      const counters = newSshCounters();
       const credentials = withAgent(...strangers(7), 'client');
       const refused = await problemOf(
         connected({ port: strict.port, host_key: strict.hostKey }, { credentials, counters }),
@@ -286,7 +286,7 @@ describeWithSshd('a connection to a real sshd', () => {
   });
 
   it('a pinned key of a type that the server does not have is a matter of algorithms', async () => {
-    const counters = counting();
+    const counters = newSshCounters();
     const { code } = await problemOf(connected({ host_key: sshds.key('rsa-host', 'rsa').public }, { counters }));
     expect(code).toBe('E_SSH_ALGORITHMS');
     expect(counters.connections).toBe(1);
@@ -295,12 +295,12 @@ describeWithSshd('a connection to a real sshd', () => {
   it('a fingerprint pins as well as a key, and fetching shows the same key', async () => {
     const { blob } = await fetchHostKey({ host: '127.0.0.1', port: there.port }, 10);
     expect(blob.toString('base64')).toBe(there.hostKey.split(' ')[1]);
-    const connection = await connected({ host_key: fingerprint(blob) });
+    const connection = await connected({ host_key: keyFingerprint(blob) });
     expect((await connection.exec('true', limits)).code).toBe(0);
   });
 
   it('a closed port is unreachable, tried again before it is said', async () => {
-    const counters = counting();
+    const counters = newSshCounters();
     const refused = await problemOf(connected({ port: await freePort() }, { counters }));
     expect(refused).toMatchObject({ code: 'E_UNREACHABLE', host: '10.0.0.1', step: 'connect' });
     expect(refused.message).toContain('ECONNREFUSED');
@@ -333,7 +333,7 @@ describeWithSshd('a connection to a real sshd', () => {
     ['after its greeting', (): string => 'SSH-2.0-OpenSSH_9.2\r\n'],
   ])('a server that hangs up %s is tried again, and then said to', async (_, greeting) => {
     const rude = await tcpServer(socket => socket.end(greeting()));
-    const counters = counting();
+    const counters = newSshCounters();
     const refused = await problemOf(connected({ port: rude.port }, { counters }));
     expect(refused).toMatchObject({ code: 'E_CONNECTION_REFUSED_EARLY', host: '10.0.0.1' });
     expect(counters.connections).toBe(4);
@@ -403,7 +403,7 @@ describeWithSshd('a connection to a real sshd', () => {
       await closed;
       expect((await problemOf(connection.exec('true', limits))).code).toBe('E_CONNECTION_LOST');
       expect((await problemOf(connection.open('true'))).code).toBe('E_CONNECTION_LOST');
-      expect(closedPort(await connection.forward('127.0.0.1', 1).catch((error: unknown) => error))).toBe(false);
+      expect(isPortClosed(await connection.forward('127.0.0.1', 1).catch((error: unknown) => error))).toBe(false);
       connection.close();
       way.stop();
     });
@@ -480,7 +480,7 @@ describeWithSshd('a connection to a real sshd', () => {
     const connection = await connected();
     const refusal = await connection.forward('127.0.0.1', await freePort()).catch((error: unknown) => error);
     expect(refusal).toMatchObject({ reason: 2 });
-    expect(closedPort(refusal)).toBe(true);
+    expect(isPortClosed(refusal)).toBe(true);
   });
 
   it('a large script runs as one argument of sh -c', async () => {
@@ -501,7 +501,7 @@ describeWithSshd('a connection to a real sshd', () => {
 
     it('shares one connection to it between the hosts behind', async () => {
       const gate = await sshds.start('gate');
-      const counters = counting();
+      const counters = newSshCounters();
       const bastions = new Map();
       const through = { bastion: bastion(gate.port, { host_key: gate.hostKey }) };
       const hosts = await Promise.all([1, 2, 3].map(() => connected(through, { counters, bastions })));
@@ -552,7 +552,7 @@ describeWithSshd('a connection to a real sshd', () => {
 
   it('is refused early by a server that takes no more logins, and gets in when it tries again', async () => {
     const narrow = await sshds.start('narrow', 'MaxStartups 1:100:1');
-    const counters = counting();
+    const counters = newSshCounters();
     const hosts = await Promise.all(
       [1, 2].map(() => connected({ port: narrow.port, host_key: narrow.hostKey }, { counters })),
     );

@@ -3,16 +3,16 @@ import ssh2 from 'ssh2';
 import { describe, expect, it } from 'vitest';
 import { DeployError } from '#deploy/error.ts';
 import {
-  fingerprint,
-  hostName,
+  indexHashedHosts,
   type KnownHosts,
-  keysOf,
+  keyFingerprint,
+  keyTypeOf,
   knownHostsLine,
+  knownKeysOf,
   parseKnownHosts,
-  recognise,
-  typeOf,
+  sshHostName,
 } from '#deploy/ssh/known-hosts.ts';
-import { pinFor } from '#deploy/ssh/pin.ts';
+import { hostKeyCheckFor } from '#deploy/ssh/pin.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
 
 const made = (type: 'ed25519' | 'ecdsa' | 'rsa') => {
@@ -36,7 +36,7 @@ const code = (work: () => unknown): string => {
   return 'none';
 };
 const has = (file: string, host: string, port = 22): boolean =>
-  keysOf(parseKnownHosts(file), host, port).keys.some(key => key.blob.equals(one.blob));
+  knownKeysOf(parseKnownHosts(file), host, port).keys.some(key => key.blob.equals(one.blob));
 
 const hashed = (name: string): string => {
   const salt = Buffer.from('twentybytesofsaltxxx');
@@ -80,7 +80,7 @@ describe('known_hosts', () => {
     const names = Array.from({ length: 10_000 }, (_, index) => `10.1.${index >> 8}.${index & 255}`);
     const known = parseKnownHosts(names.map(name => `${name} ${one.text}\n`).join(''));
     const before = process.cpuUsage();
-    expect(names.filter(name => keysOf(known, name, 22).keys.length !== 1)).toEqual([]);
+    expect(names.filter(name => knownKeysOf(known, name, 22).keys.length !== 1)).toEqual([]);
     const { user, system } = process.cpuUsage(before);
     // Each line against each host takes minutes.
     expect((user + system) / 1e6).toBeLessThan(5);
@@ -96,15 +96,15 @@ describe('known_hosts', () => {
     const text = [...lines.toSorted((a, b) => a.at - b.at).map(line => line.text), ...strange].join('\n');
     const known = parseKnownHosts(text);
     const before = process.cpuUsage();
-    recognise(
+    indexHashedHosts(
       known,
       names.map(host => ({ host, port: 22 })),
     );
-    expect(names.filter(name => keysOf(known, name, 22).keys.length !== 3)).toEqual([]);
+    expect(names.filter(name => knownKeysOf(known, name, 22).keys.length !== 3)).toEqual([]);
     const { user, system } = process.cpuUsage(before);
     // Each line against each host takes more than a minute.
     expect((user + system) / 1e6).toBeLessThan(10);
-    expect(keysOf(known, 'other3', 22).keys.map(key => key.blob)).toEqual([other.blob]);
+    expect(knownKeysOf(known, 'other3', 22).keys.map(key => key.blob)).toEqual([other.blob]);
   });
 
   it('finds the same keys for hosts that were announced', () => {
@@ -119,8 +119,8 @@ describe('known_hosts', () => {
     const places = ['10.0.0.1', '10.0.0.2', '10.0.0.3'].flatMap(host => [22, 2222].map(port => ({ host, port })));
     const found = (announced: typeof places) => {
       const known = parseKnownHosts(text);
-      recognise(known, announced);
-      return places.map(({ host, port }) => keysOf(known, host, port));
+      indexHashedHosts(known, announced);
+      return places.map(({ host, port }) => knownKeysOf(known, host, port));
     };
     const all = found([]);
     expect(all.map(({ keys, revoked }) => [keys.length, revoked.length])).toEqual([
@@ -144,12 +144,12 @@ describe('known_hosts', () => {
     const file = `10.0.0.* ${one.text}\n10.0.0.1 ${other.text}\n${hashed('10.0.0.1')} ${rsa.text}`;
     const known = parseKnownHosts(file);
     for (const _ of [1, 2])
-      expect(keysOf(known, '10.0.0.1', 22).keys.map(key => key.blob)).toEqual([one.blob, other.blob, rsa.blob]);
-    expect(keysOf(known, '10.0.0.2', 22).keys.map(key => key.blob)).toEqual([one.blob]);
+      expect(knownKeysOf(known, '10.0.0.1', 22).keys.map(key => key.blob)).toEqual([one.blob, other.blob, rsa.blob]);
+    expect(knownKeysOf(known, '10.0.0.2', 22).keys.map(key => key.blob)).toEqual([one.blob]);
   });
 
   it('keeps revoked keys apart', () => {
-    const { keys, revoked } = keysOf(parseKnownHosts(`@revoked a ${one.text}\na ${other.text}`), 'a', 22);
+    const { keys, revoked } = knownKeysOf(parseKnownHosts(`@revoked a ${one.text}\na ${other.text}`), 'a', 22);
     expect(keys.map(key => key.blob)).toEqual([other.blob]);
     expect(revoked.map(key => key.blob)).toEqual([one.blob]);
   });
@@ -173,26 +173,26 @@ describe('known_hosts', () => {
       const line = knownHostsLine('10.0.0.1', port, { type: 'ssh-ed25519', blob: one.blob });
       expect(has(line, '10.0.0.1', port)).toBe(true);
     }
-    expect(hostName('10.0.0.1', 2200)).toBe('[10.0.0.1]:2200');
+    expect(sshHostName('10.0.0.1', 2200)).toBe('[10.0.0.1]:2200');
   });
 
   it('a wire form that is cut has no type', () => {
-    expect(typeOf(Buffer.from([0, 0]))).toBe('');
-    expect(typeOf(rsa.blob)).toBe('ssh-rsa');
+    expect(keyTypeOf(Buffer.from([0, 0]))).toBe('');
+    expect(keyTypeOf(rsa.blob)).toBe('ssh-rsa');
   });
 });
 
 describe('the pin of a host', () => {
   const known = (text: string): KnownHosts => parseKnownHosts(text);
   const verdict = (pinned: string | null, file: string, shown: Buffer): string =>
-    code(() => pinFor('10.0.0.1', 22, pinned, known(file)).check(shown));
+    code(() => hostKeyCheckFor('10.0.0.1', 22, pinned, known(file)).check(shown));
 
   it.each([
     ['the key of cluster.yaml', one.text, '', one.blob, 'none'],
     ['another key than cluster.yaml says', one.text, '', other.blob, 'E_HOST_KEY_CHANGED'],
     ['cluster.yaml before known_hosts', one.text, `10.0.0.1 ${other.text}`, other.blob, 'E_HOST_KEY_CHANGED'],
-    ['the fingerprint of cluster.yaml', fingerprint(one.blob), '', one.blob, 'none'],
-    ['another fingerprint', fingerprint(one.blob), '', other.blob, 'E_HOST_KEY_CHANGED'],
+    ['the fingerprint of cluster.yaml', keyFingerprint(one.blob), '', one.blob, 'none'],
+    ['another fingerprint', keyFingerprint(one.blob), '', other.blob, 'E_HOST_KEY_CHANGED'],
     ['the key of known_hosts', null, `10.0.0.1 ${one.text}`, one.blob, 'none'],
     ['one of several keys', null, `10.0.0.1 ${other.text}\n10.0.0.1 ${one.text}`, one.blob, 'none'],
     ['a changed key', null, `10.0.0.1 ${other.text}`, one.blob, 'E_HOST_KEY_CHANGED'],
@@ -203,7 +203,8 @@ describe('the pin of a host', () => {
   });
 
   it('offers only algorithms of the pinned keys, so that the server shows one of them', () => {
-    const offers = (pinned: string | null, file = '') => pinFor('10.0.0.1', 22, pinned, known(file)).algorithms;
+    const offers = (pinned: string | null, file = '') =>
+      hostKeyCheckFor('10.0.0.1', 22, pinned, known(file)).algorithms;
     expect(offers(one.text)).toEqual(['ssh-ed25519']);
     expect(offers(rsa.text)).toEqual(['rsa-sha2-512', 'rsa-sha2-256']);
     expect(offers(null, `10.0.0.1 ${rsa.text}\n10.0.0.1 ${ecdsa.text}`)).toEqual([
@@ -211,7 +212,7 @@ describe('the pin of a host', () => {
       'rsa-sha2-512',
       'rsa-sha2-256',
     ]);
-    for (const everything of [offers(null), offers(fingerprint(one.blob))]) {
+    for (const everything of [offers(null), offers(keyFingerprint(one.blob))]) {
       expect(everything).toContain('ssh-ed25519');
       expect(everything).not.toContain('ssh-rsa');
     }
@@ -222,25 +223,25 @@ describe('the pin of a host', () => {
     const length = Buffer.alloc(4);
     length.writeUInt32BE(type.length);
     const blob = Buffer.concat([length, Buffer.from(type), Buffer.alloc(32)]);
-    const { algorithms, check } = pinFor('a', 22, null, known(`a ${type} ${blob.toString('base64')}`));
+    const { algorithms, check } = hostKeyCheckFor('a', 22, null, known(`a ${type} ${blob.toString('base64')}`));
     expect(algorithms).toContain('ssh-ed25519');
     expect(code(() => check(one.blob))).toBe('E_HOST_KEY_CHANGED');
   });
 
   it('a host_key that is no key is said to be none', () => {
-    expect(code(() => pinFor('a', 22, 'ssh-ed25519 nonsense', []))).toBe('E_HOST_KEY_FORMAT');
+    expect(code(() => hostKeyCheckFor('a', 22, 'ssh-ed25519 nonsense', []))).toBe('E_HOST_KEY_FORMAT');
   });
 
   it('an unknown key comes with the line that would trust it, and its fingerprint', () => {
     const refusal = (() => {
       try {
-        pinFor('10.0.0.1', 2200, null, []).check(one.blob);
+        hostKeyCheckFor('10.0.0.1', 2200, null, []).check(one.blob);
       } catch (error) {
         if (error instanceof DeployError) return error.problem;
       }
       throw new Error('it was let through');
     })();
-    expect(refusal.message).toContain(fingerprint(one.blob));
+    expect(refusal.message).toContain(keyFingerprint(one.blob));
     expect(refusal.hint).toContain(`[10.0.0.1]:2200 ${one.text.split(' ').slice(0, 2).join(' ')}`);
   });
 });

@@ -1,16 +1,16 @@
 import { once } from 'node:events';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
-import { type Counters, counting } from '#deploy/ssh/counters.ts';
-import type { Access } from '#deploy/ssh/login-failure.ts';
-import { Reach } from '#deploy/ssh/reach.ts';
+import { newSshCounters, type SshCounters } from '#deploy/ssh/counters.ts';
+import type { SshTarget } from '#deploy/ssh/login-failure.ts';
+import { ConnectionPool } from '#deploy/ssh/reach.ts';
 import { problemOf } from '../problem-of.ts';
 import { describeWithSshd, Sshds } from './sshd.ts';
 
 describeWithSshd('the pool of SSH connections', () => {
   let sshds: Sshds;
-  let access: Access;
-  let counters: Counters;
-  let pool: Reach;
+  let access: SshTarget;
+  let counters: SshCounters;
+  let pool: ConnectionPool;
 
   beforeAll(async () => {
     sshds = new Sshds();
@@ -19,43 +19,52 @@ describeWithSshd('the pool of SSH connections', () => {
   });
   afterAll(() => sshds.stop());
   beforeEach(() => {
-    counters = counting();
+    counters = newSshCounters();
     const credentials = { privateKey: sshds.key('client').private, passphrase: null };
-    pool = new Reach({ credentials, knownHosts: [], counters, signal: new AbortController().signal, limitSeconds: 10 });
+    pool = new ConnectionPool({
+      credentials,
+      knownHosts: [],
+      counters,
+      signal: new AbortController().signal,
+      limitSeconds: 10,
+    });
   });
   afterEach(() => pool.close());
 
   it('logs in once for all who ask for the same machine', async () => {
-    const connections = [...(await Promise.all([pool.to(access), pool.to(access)])), await pool.to(access)];
+    const connections = [
+      ...(await Promise.all([pool.connect(access), pool.connect(access)])),
+      await pool.connect(access),
+    ];
     expect([new Set(connections).size, counters.connections, pool.addresses]).toEqual([1, 1, ['10.0.0.1']]);
   });
 
   it('replaces a lost connection only when it is asked to connect', async () => {
-    const lost = await pool.to(access);
+    const lost = await pool.connect(access);
     lost.close();
     await once(lost.gone, 'abort');
     expect(pool.get(access.address)).toBe(lost);
-    expect((await pool.to(access)).gone.aborted).toBe(false);
+    expect((await pool.connect(access)).gone.aborted).toBe(false);
     expect(counters.connections).toBe(2);
   });
 
   it('closes and forgets the connection of a machine that is disconnected', async () => {
-    const { gone } = await pool.to(access);
+    const { gone } = await pool.connect(access);
     pool.disconnect(access.address);
     expect(pool.addresses).toEqual([]);
     await expect.poll(() => gone.aborted).toBe(true);
   });
 
   it('keeps nothing of a failed login, and lets the next one try again', async () => {
-    const refused = problemOf(pool.to({ ...access, host_key: null }));
-    const accepted = pool.to(access);
+    const refused = problemOf(pool.connect({ ...access, host_key: null }));
+    const accepted = pool.connect(access);
     expect((await refused).code).toBe('E_HOST_KEY_UNKNOWN');
     expect(pool.addresses).toEqual([]);
     expect(await accepted).toBe(pool.get(access.address));
   });
 
   it('closes a connection whose login ends after the pool was closed', async () => {
-    const login = pool.to(access);
+    const login = pool.connect(access);
     pool.close();
     const { gone } = await login;
     await expect.poll(() => gone.aborted).toBe(true);

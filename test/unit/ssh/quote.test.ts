@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { quote } from '#deploy/ssh/quote.ts';
+import { shellQuote } from '#deploy/ssh/quote.ts';
 import { hostileTexts } from '../review/hostile.ts';
 
 const hostile = [
@@ -28,7 +28,7 @@ const hostile = [
 
 /** What a real shell makes of the words. */
 function read(shell: string, words: readonly string[]): string[] {
-  const out = execFileSync(shell, ['-c', `printf '%s\\0' x ${words.map(quote).join(' ')}`], { encoding: 'utf8' });
+  const out = execFileSync(shell, ['-c', `printf '%s\\0' x ${words.map(shellQuote).join(' ')}`], { encoding: 'utf8' });
   return out.split('\0').slice(1, -1);
 }
 
@@ -53,5 +53,5 @@ it.each(hostile)('a quoted word, read by fish, is the text again: %j', text => {
 });
 
 it('refuses NUL, which no command line can carry', () => {
-  expect(() => quote('a\0b')).toThrow('NUL');
+  expect(() => shellQuote('a\0b')).toThrow('NUL');
 });

@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
 import observeScript from '#deploy/machine/observe.sh';
-import { SCRIPT } from '#deploy/machine/session.ts';
-import { quote } from '#deploy/ssh/quote.ts';
-import { shortScript } from '#deploy/ssh/short-script.ts';
+import { SESSION_SCRIPT } from '#deploy/machine/session.ts';
+import { shellQuote } from '#deploy/ssh/quote.ts';
+import { minifyScript } from '#deploy/ssh/short-script.ts';
 
 it('a shorter script lacks indentation, and the lines that are empty or only comments', () => {
-  expect(shortScript("# a\n\nif x; then\n  # b\n  echo '#c' # d\nfi\n")).toBe("if x; then\necho '#c' # d\nfi\n");
+  expect(minifyScript("# a\n\nif x; then\n  # b\n  echo '#c' # d\nfi\n")).toBe("if x; then\necho '#c' # d\nfi\n");
 });
 
 it('both scripts of a session fit into one command of a small SSH server, with 2000 bytes of arguments', () => {
-  const scripts = [SCRIPT, shortScript(observeScript)].map(quote).join(' ');
+  const scripts = [SESSION_SCRIPT, minifyScript(observeScript)].map(shellQuote).join(' ');
   expect(Buffer.byteLength(scripts)).toBeLessThan(33_000);
 });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { runningBackups } from '#deploy/starrocks/backup-jobs.ts';
+import { countRunningBackups } from '#deploy/starrocks/backup-jobs.ts';
 import type { SqlRow } from '#deploy/starrocks/rows.ts';
 import { SqlFailure } from '#deploy/starrocks/sql-failure.ts';
 
@@ -9,7 +9,7 @@ const running = async (answers: Readonly<Record<string, readonly SqlRow[]>>) => 
     if (rows === undefined) throw new SqlFailure('no-privilege', 'you need the REPOSITORY privilege(s) on SYSTEM');
     return [...rows];
   };
-  return Object.fromEntries(await runningBackups({ query, close: () => undefined }));
+  return Object.fromEntries(await countRunningBackups({ query, close: () => undefined }));
 };
 const jobs = (...states: readonly string[]): SqlRow[] => states.map((State, at) => ({ DbName: `db${at}`, State }));
 const tasks = (counts: Readonly<Record<string, number>>): SqlRow[] =>

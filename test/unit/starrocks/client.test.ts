@@ -1,6 +1,6 @@
 import { Duplex } from 'node:stream';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { openSql } from '#deploy/starrocks/client.ts';
+import { logInOverStream } from '#deploy/starrocks/client.ts';
 import { SqlFailure } from '#deploy/starrocks/sql-failure.ts';
 import { type FakeFe, fakeFe } from './fake-fe.ts';
 import { transcript } from './transcript.ts';
@@ -14,7 +14,7 @@ afterEach(() => fe.close());
 const secret = `p'w"\\d@1`;
 
 const session = async (password: string | null = null, queryTimeoutMs = 5000) =>
-  openSql(await fe.connect(), { user: 'root', password, queryTimeoutMs });
+  logInOverStream(await fe.connect(), { user: 'root', password, queryTimeoutMs });
 
 async function failureOf(work: Promise<unknown>): Promise<SqlFailure> {
   const error = await work.then(
@@ -109,7 +109,7 @@ test('what StarRocks refuses keeps its words', async () => {
 test('a SHOW that hangs ends at the limit, and the channel with it', async () => {
   fe.answer = () => 'hang';
   const stream = await fe.connect();
-  const sql = await openSql(stream, { user: 'root', password: null, queryTimeoutMs: 500 });
+  const sql = await logInOverStream(stream, { user: 'root', password: null, queryTimeoutMs: 500 });
   const error = await failureOf(sql.query('SHOW FRONTENDS'));
   expect(error.fault).toBe('timeout');
   expect(error.message).toBe('The FE did not answer SHOW FRONTENDS within 0.5 s.');
@@ -127,7 +127,7 @@ test('a session that is closed fails what it still waits for, at once', async ()
 
 test('a server that takes the connection and says nothing ends at the limit', async () => {
   const silent = new Duplex({ read: () => undefined, write: (_chunk, _encoding, done) => done() });
-  const error = await failureOf(openSql(silent, { user: 'root', password: null, queryTimeoutMs: 50 }));
+  const error = await failureOf(logInOverStream(silent, { user: 'root', password: null, queryTimeoutMs: 50 }));
   expect(error.fault).toBe('timeout');
   expect(silent.destroyed).toBe(true);
 });
@@ -141,7 +141,7 @@ test('a connection cut in the middle of a statement fails that statement and the
 
 test('a channel that ends without closing does not wait for the limit', async () => {
   const stream = new Duplex({ read: () => undefined, write: (_c, _e, done) => done(), autoDestroy: false });
-  const opening = failureOf(openSql(stream, { user: 'root', password: null, queryTimeoutMs: 10_000 }));
+  const opening = failureOf(logInOverStream(stream, { user: 'root', password: null, queryTimeoutMs: 10_000 }));
   stream.push(null);
   expect((await opening).fault).toBe('closed');
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Sql } from '#deploy/starrocks/client.ts';
-import { readGlobals, setGlobals } from '#deploy/starrocks/global-variables.ts';
+import type { SqlConnection } from '#deploy/starrocks/client.ts';
+import { readGlobalVariables, setGlobalVariables } from '#deploy/starrocks/global-variables.ts';
 import { SqlFailure } from '#deploy/starrocks/sql-failure.ts';
 import { problemOf } from '../problem-of.ts';
 
@@ -11,7 +11,7 @@ const DEFAULTS: Readonly<Record<string, string>> = {
 };
 
 /** A new cluster. It refuses the time zone `utc`, and shows `+8:00` with two digits. */
-function cluster(): { readonly sql: Sql; readonly values: Record<string, string> } {
+function cluster(): { readonly sql: SqlConnection; readonly values: Record<string, string> } {
   const values: Record<string, string> = { ...DEFAULTS, enable_adaptive_sink_dop: 'true' };
   const query = async (statement: string) => {
     const [, name, value] = /^SET GLOBAL `(\w+)` = (?:'(.*)'|DEFAULT)$/.exec(statement) ?? [];
@@ -33,7 +33,7 @@ test.each([
 ])('%o changes no variable', async (wrong, message, hint) => {
   const { sql, values } = cluster();
   const problem = await problemOf(
-    setGlobals(sql, { kind: 'setVariables', values: { query_timeout: '600', ...wrong } }),
+    setGlobalVariables(sql, { kind: 'setVariables', values: { query_timeout: '600', ...wrong } }),
   );
   expect(problem).toMatchObject({
     code: 'E_VARIABLE',
@@ -45,8 +45,17 @@ test.each([
 
 test('the default is the value of a new cluster, also where StarRocks names another one', async () => {
   const { sql, values } = cluster();
-  await setGlobals(sql, { kind: 'setVariables', values: { enable_adaptive_sink_dop: 'false', query_timeout: '600' } });
-  expect((await readGlobals(sql)).get('enable_adaptive_sink_dop')).toEqual({ value: 'false', isDefault: false });
-  await setGlobals(sql, { kind: 'setVariables', values: { enable_adaptive_sink_dop: null, query_timeout: null } });
+  await setGlobalVariables(sql, {
+    kind: 'setVariables',
+    values: { enable_adaptive_sink_dop: 'false', query_timeout: '600' },
+  });
+  expect((await readGlobalVariables(sql)).get('enable_adaptive_sink_dop')).toEqual({
+    value: 'false',
+    isDefault: false,
+  });
+  await setGlobalVariables(sql, {
+    kind: 'setVariables',
+    values: { enable_adaptive_sink_dop: null, query_timeout: null },
+  });
   expect(values).toEqual(cluster().values);
 });

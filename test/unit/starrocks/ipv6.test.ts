@@ -1,22 +1,22 @@
 import { expect, it } from 'vitest';
-import { sameSetting } from '#deploy/hand-made/same-setting.ts';
-import { lookUpCommand, parseLookUp } from '#deploy/machine/look-up.ts';
-import { addressRange } from '#deploy/report/address-range.ts';
-import { escaped } from '#deploy/report/markdown.ts';
-import { sameTexts } from '#deploy/report/same-problems.ts';
-import { addressesOf } from '#deploy/starrocks/move-backend.ts';
-import { backendRows } from '#deploy/starrocks/rows.ts';
-import { statementText } from '#deploy/starrocks/statements.ts';
+import { isEquivalentSetting } from '#deploy/hand-made/same-setting.ts';
+import { parseResolvedNames, resolveNamesCommand } from '#deploy/machine/look-up.ts';
+import { addressRangeText } from '#deploy/report/address-range.ts';
+import { escapeMarkdown } from '#deploy/report/markdown.ts';
+import { mergeSentences } from '#deploy/report/same-problems.ts';
+import { backendAddressSteps } from '#deploy/starrocks/move-backend.ts';
+import { parseBackendRows } from '#deploy/starrocks/rows.ts';
+import { nodeStatementText } from '#deploy/starrocks/statements.ts';
 import { transcript } from './transcript.ts';
 
 it('a statement has an IPv6 address in brackets, and nothing else that has colons', () => {
-  const added = (host: string) => statementText({ kind: 'addBackend', host, port: 9050 });
+  const added = (host: string) => nodeStatementText({ kind: 'addBackend', host, port: 9050 });
   expect(added('fd00::1')).toBe('ALTER SYSTEM ADD BACKEND "[fd00::1]:9050"');
   expect(() => added('fd00::1]:1", "[fd00::2')).toThrow('is not the address of a machine');
 });
 
 it('a BE gets another IPv6 address at once', () => {
-  expect(addressesOf({ kind: 'moveBackend', host: 'fd00::1', port: 9050, to: 'fd00::2' })).toEqual([
+  expect(backendAddressSteps({ kind: 'moveBackend', host: 'fd00::1', port: 9050, to: 'fd00::2' })).toEqual([
     'fd00::1',
     'fd00::2',
   ]);
@@ -28,12 +28,12 @@ it.each([
   ['::ffff:10.0.0.1', '::ffff:10.0.0.1'],
 ])('the row of %s is that of %s', (IP, host) => {
   const [row] = transcript('3.3/show-backends.tsv');
-  expect(backendRows([{ ...row, IP }]).map(one => one.host)).toEqual([host]);
+  expect(parseBackendRows([{ ...row, IP }]).map(one => one.host)).toEqual([host]);
 });
 
 it('a machine with an IPv6 address looks up IPv6 addresses', () => {
-  expect(lookUpCommand(['db-1'], 'fd00::1')).toMatch(/ ahostsv6 '?db-1'?$/);
-  expect([...parseLookUp('db-1 fd00::2   STREAM db-1\ndb-2 \n', 'fd00::1')]).toEqual([['db-1', 'fd00::2']]);
+  expect(resolveNamesCommand(['db-1'], 'fd00::1')).toMatch(/ ahostsv6 '?db-1'?$/);
+  expect([...parseResolvedNames('db-1 fd00::2   STREAM db-1\ndb-2 \n', 'fd00::1')]).toEqual([['db-1', 'fd00::2']]);
 });
 
 it.each([
@@ -47,13 +47,13 @@ it.each([
   [undefined, false],
 ])('with priority_networks %s, a hand-made node takes fd00:0:0:1::a: %s', (networks, takes) => {
   const place = { kind: 'be', release: '4.1.8', address: 'fd00:0:0:1::a', backends: 3 } as const;
-  expect(sameSetting('priority_networks', networks, 'fd00:0:0:1::a/128', place)).toBe(takes);
+  expect(isEquivalentSetting('priority_networks', networks, 'fd00:0:0:1::a/128', place)).toBe(takes);
 });
 
 it('texts join neighbouring IPv6 addresses, and make no emoji of them', () => {
-  expect(addressRange(['fd00::9', 'fd00::a', 'fd00::b', 'fd00::10'])).toBe('fd00::9–b, fd00::10');
+  expect(addressRangeText(['fd00::9', 'fd00::a', 'fd00::b', 'fd00::10'])).toBe('fd00::9–b, fd00::10');
   const addresses = ['fd00::1', 'fd00::1:2'];
   const texts = addresses.map(one => `Docker is stopped on ${one}.`);
-  expect(sameTexts(texts, new Set(addresses))).toEqual(['Docker is stopped on fd00::1. The same on fd00::1:2.']);
-  expect(escaped('fd00:100::a:1 at 12:30:45')).toBe('fd00:<!-- -->100::<!-- -->a:1 at 12:30:45');
+  expect(mergeSentences(texts, new Set(addresses))).toEqual(['Docker is stopped on fd00::1. The same on fd00::1:2.']);
+  expect(escapeMarkdown('fd00:100::a:1 at 12:30:45')).toBe('fd00:<!-- -->100::<!-- -->a:1 at 12:30:45');
 });

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import type { Duplex } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Answer } from '#deploy/starrocks/answer.ts';
+import type { StatementResult } from '#deploy/starrocks/answer.ts';
 import { LeaderSession } from '#deploy/starrocks/leader-session.ts';
 import type { SqlRow } from '#deploy/starrocks/rows.ts';
 import { dial, type FakeFe, fakeFe, type Answer as Reply } from './fake-fe.ts';
@@ -33,7 +33,7 @@ const fe = (address: string): FakeFe => {
   if (found === undefined) throw new Error(address);
   return found;
 };
-const all = async ({ rows }: Answer): Promise<unknown[]> => {
+const all = async ({ rows }: StatementResult): Promise<unknown[]> => {
   const found: unknown[] = [];
   for await (const one of rows) found.push(one);
   return found;

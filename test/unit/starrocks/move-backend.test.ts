@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { applyStatement } from '#deploy/starrocks/apply-statement.ts';
-import { addressesOf } from '#deploy/starrocks/move-backend.ts';
+import { backendAddressSteps } from '#deploy/starrocks/move-backend.ts';
 import type { SqlRow } from '#deploy/starrocks/rows.ts';
 import { type Answer, type FakeFe, fakeFe } from './fake-fe.ts';
 import { transcript } from './transcript.ts';
@@ -81,6 +81,6 @@ describe('a BE gets the new address of its machine', () => {
 });
 
 it('a name takes the place of another one at once, and nothing else passes as an address', () => {
-  expect(addressesOf({ ...move, host: 'db-2', to: 'db-9' })).toEqual(['db-2', 'db-9']);
-  expect(() => addressesOf({ ...move, to: 'x" y' })).toThrow('is not the address');
+  expect(backendAddressSteps({ ...move, host: 'db-2', to: 'db-9' })).toEqual(['db-2', 'db-9']);
+  expect(() => backendAddressSteps({ ...move, to: 'x" y' })).toThrow('is not the address');
 });

@@ -32,7 +32,7 @@ const probes =
 
 describe('the address of clients', () => {
   it('gets no connection until a keepalived of the cluster is ready with it', async () => {
-    const asks = ({ hosts }: World) => tried(live => live.keepalivedAnswers(desired.hosts, hosts));
+    const asks = ({ hosts }: World) => tried(live => live.probeKeepalived(desired.hosts, hosts));
     const earlier = withMachine(held, '10.0.0.1', machine => ({
       ...machine,
       keepalived: { address: '10.0.0.99', ready: true, holds: true },

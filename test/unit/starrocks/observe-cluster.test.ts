@@ -1,9 +1,9 @@
 import { createServer, type Server } from 'node:http';
 import { Duplex } from 'node:stream';
 import { afterEach, expect, test } from 'vitest';
-import { type Ask, observeCluster, probe } from '#deploy/starrocks/cluster-state.ts';
+import { type MachineRoute, observeCluster, probeNode } from '#deploy/starrocks/cluster-state.ts';
 import { LiveCluster } from '#deploy/starrocks/live-cluster.ts';
-import { slowAnswer } from '#deploy/world/slow-answer.ts';
+import { timedOutAnswer } from '#deploy/world/slow-answer.ts';
 import { cluster, deployed, withBackends } from '../plan/worlds.ts';
 import { type Answer, dial, type FakeFe, fakeFe } from './fake-fe.ts';
 import { transcript } from './transcript.ts';
@@ -33,8 +33,12 @@ function leaderRows(sql: string): Answer {
   return 'ok';
 }
 
-const to = (address: string, forward: Ask['forward']): Ask => ({ address, clock_skew_ms: 0, forward });
-const ask = (address: string, { port }: { readonly port: number }): Ask => to(address, () => dial(port));
+const to = (address: string, forward: MachineRoute['forward']): MachineRoute => ({
+  address,
+  clock_skew_ms: 0,
+  forward,
+});
+const ask = (address: string, { port }: { readonly port: number }): MachineRoute => to(address, () => dial(port));
 const refused = to('10.88.0.19', () => Promise.reject(Object.assign(new Error('x'), { reason: 2 })));
 const options = { query_port: 9030, user: 'root', password: null, timeoutMs: 5000 };
 
@@ -117,8 +121,8 @@ test('without an FE to ask nothing is known', async () => {
 test('a way to the machine that hangs is bounded, and what comes late is closed', async () => {
   let arrive: (stream: Duplex) => void = () => undefined;
   const forward = () => new Promise<Duplex>(resolve => (arrive = resolve));
-  const answer = await probe('be', to('10.88.0.11', forward), 8040, { ...options, timeoutMs: 50 });
-  expect(answer).toEqual(slowAnswer(50));
+  const answer = await probeNode('be', to('10.88.0.11', forward), 8040, { ...options, timeoutMs: 50 });
+  expect(answer).toEqual(timedOutAnswer(50));
   const late = new Duplex({ read: () => undefined, write: (_c, _e, done) => done() });
   arrive(late);
   await expect.poll(() => late.destroyed).toBe(true);
@@ -225,30 +229,30 @@ test('a missing column of one FE does not hide the rows of the next', async () =
 test('no connection is left behind', async () => {
   const one = await fe();
   await observeCluster([ask('10.88.0.12', one)], options);
-  await probe('fe', ask('10.88.0.12', one), 9030, options);
+  await probeNode('fe', ask('10.88.0.12', one), 9030, options);
   await expect.poll(one.open).toBe(0);
 });
 
 test('an FE answers by itself when SELECT 1 comes back', async () => {
   const one = await fe(sql => (sql === 'SELECT 1' ? [{ 1: '1' }] : 'hang'));
-  expect(await probe('fe', ask('10.88.0.12', one), 9030, options)).toEqual({ known: true, value: true });
+  expect(await probeNode('fe', ask('10.88.0.12', one), 9030, options)).toEqual({ known: true, value: true });
 });
 
 test('an FE that refuses the password is there all the same', async () => {
   const one = await fe();
   one.password = 'another';
-  expect(await probe('fe', ask('10.88.0.12', one), 9030, options)).toEqual({ known: true, value: true });
+  expect(await probeNode('fe', ask('10.88.0.12', one), 9030, options)).toEqual({ known: true, value: true });
 });
 
 test('a closed port is a no', async () => {
-  expect(await probe('fe', refused, 9030, options)).toEqual({ known: true, value: false });
-  expect(await probe('be', refused, 8040, options)).toEqual({ known: true, value: false });
+  expect(await probeNode('fe', refused, 9030, options)).toEqual({ known: true, value: false });
+  expect(await probeNode('be', refused, 8040, options)).toEqual({ known: true, value: false });
 });
 
 test('no answer in time is not a no, whether the login hangs or the statement', async () => {
   const frozen = to('10.88.0.12', async () => new Duplex({ read: () => undefined, write: (_c, _e, done) => done() }));
   for (const one of [frozen, ask('10.88.0.12', await fe(() => 'hang'))])
-    expect(await probe('fe', one, 9030, { ...options, timeoutMs: 50 })).toEqual(slowAnswer(50));
+    expect(await probeNode('fe', one, 9030, { ...options, timeoutMs: 50 })).toEqual(timedOutAnswer(50));
 });
 
 test('tables are asked of an FE that answers, and of none while the query could hang on a silent BE', async () => {
@@ -257,17 +261,22 @@ test('tables are asked of an FE that answers, and of none while the query could 
   const ways = { ask: (at: string) => ask(at, at === '10.0.0.1' ? first : second), lookUp: async () => undefined };
   const live = new LiveCluster(desired, ways, options, undefined);
   const whole = deployed(desired);
-  const slow = { '10.0.0.1/starrocks-fe': slowAnswer(50), '10.0.0.3/starrocks-be': slowAnswer(50) };
+  const slow = { '10.0.0.1/starrocks-fe': timedOutAnswer(50), '10.0.0.3/starrocks-be': timedOutAnswer(50) };
   const world = { ...whole, answers: { ...whole.answers, ...slow } };
-  expect(await live.thinTables(world)).toEqual({ known: false, reason: '10.0.0.3/starrocks-be does not answer' });
+  expect(await live.lowReplicasByDefinition(world)).toEqual({
+    known: false,
+    reason: '10.0.0.3/starrocks-be does not answer',
+  });
   expect(second.statements).toEqual([]);
-  expect(await live.thinTables(withBackends(world, '10.0.0.3', { alive: false }))).toMatchObject({ known: true });
+  expect(await live.lowReplicasByDefinition(withBackends(world, '10.0.0.3', { alive: false }))).toMatchObject({
+    known: true,
+  });
   expect([first.statements.length, second.statements.length]).toEqual([0, 1]);
 });
 
 test('a broken way to the machine says nothing about the node', async () => {
   const forward = () => Promise.reject(new Error('Not connected'));
-  expect(await probe('be', to('10.88.0.12', forward), 8040, options)).toEqual({
+  expect(await probeNode('be', to('10.88.0.12', forward), 8040, options)).toEqual({
     known: false,
     reason: 'cannot reach 10.88.0.12:8040: Not connected',
   });
@@ -290,7 +299,7 @@ test.each([
   [200, 'x'.repeat(200_000), false],
 ])('a BE that answers %d %.40j', async (status, body, value) => {
   const server = await be(status, body);
-  expect(await probe('be', ask('10.88.0.12', server), 8040, options)).toEqual({ known: true, value });
+  expect(await probeNode('be', ask('10.88.0.12', server), 8040, options)).toEqual({ known: true, value });
 });
 
 test.each([
@@ -298,7 +307,8 @@ test.each([
   ['alertmanager', '/-/ready', 'OK'],
   ['grafana', '/api/health', '{"database":"ok","version":"13.3.3"}'],
 ] as const)('%s is asked at %s, where only 200 counts', async (kind, path, body) => {
-  const asked = async (status: number) => probe(kind, ask('10.88.0.12', await be(status, body, path)), 9090, options);
+  const asked = async (status: number) =>
+    probeNode(kind, ask('10.88.0.12', await be(status, body, path)), 9090, options);
   expect(await asked(200)).toEqual({ known: true, value: true });
   expect(await asked(503)).toEqual({ known: true, value: false });
 });

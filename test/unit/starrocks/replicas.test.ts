@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import {
-  dataTables,
+  countScarceTablets,
+  parseDataTables,
   partitionsByReplicas,
   partitionsStatement,
   replicasStatement,
-  scarceWithout,
-  tablesStatement,
+  showTablesStatement,
 } from '#deploy/starrocks/replicas.ts';
 
 /** Replicas of one tablet, as `BackendId status`. */
@@ -26,7 +26,7 @@ describe('the tablets that a BE has and other BEs could not replace', () => {
     ['no other one exists', 1, ['1 DEAD'], 1],
     ['it has no replica of the tablet', 3, ['2 DEAD', '3 DEAD'], 0],
   ])('%s', (_, wanted, replicas, scarce) => {
-    expect(scarceWithout('1', [...tablet('7', ...replicas), ...tablet('8', '1 OK', '2 OK', '3 OK')], wanted)).toBe(
+    expect(countScarceTablets('1', [...tablet('7', ...replicas), ...tablet('8', '1 OK', '2 OK', '3 OK')], wanted)).toBe(
       scarce,
     );
   });
@@ -37,7 +37,7 @@ describe('the questions for replicas', () => {
     const rows = ['OLAP', 'VIEW', 'MATERIALIZED_VIEW'].map((Type, at) => ({
       ...{ TableId: `2${at}`, TableName: `t\`${at}`, Type },
     }));
-    const [table, view] = dataTables('shop', '10', rows);
+    const [table, view] = parseDataTables('shop', '10', rows);
     if (table === undefined || view === undefined) throw new Error('two of them have data');
     expect([table.materialized, view.materialized]).toEqual([false, true]);
     expect(replicasStatement(table, null)).toBe(
@@ -45,7 +45,7 @@ describe('the questions for replicas', () => {
     );
     expect(replicasStatement(table, new Set(['p`1', 'p2']))).toContain('`t``0` PARTITION (`p``1`, `p2`) WHERE');
     expect(partitionsStatement(view)).toBe("SHOW PROC '/dbs/10/22/partitions'");
-    expect(tablesStatement("10001' OR")).toBe("SHOW PROC '/dbs/10001'");
+    expect(showTablesStatement("10001' OR")).toBe("SHOW PROC '/dbs/10001'");
   });
 
   it('are asked by the number of replicas that there should be', () => {

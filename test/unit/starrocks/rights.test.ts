@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Sql } from '#deploy/starrocks/client.ts';
-import { login } from '#deploy/starrocks/login.ts';
-import { checkRights, createUser, userStatements } from '#deploy/starrocks/rights.ts';
-import { countRows, sendRowStatement } from '#deploy/starrocks/row-statements.ts';
+import type { SqlConnection } from '#deploy/starrocks/client.ts';
+import { logInToFe } from '#deploy/starrocks/login.ts';
+import { checkDeployRights, createDeployUser, createUserStatements } from '#deploy/starrocks/rights.ts';
+import { countWrittenRows, sendWriteCheckStatement } from '#deploy/starrocks/row-statements.ts';
 import { writeVolume } from '#deploy/starrocks/storage-volume.ts';
 import { alter } from '../../stand-in/fe/alter.ts';
 import { addBackend, type ClusterState, foundedBy } from '../../stand-in/fe/cluster-state.ts';
@@ -12,7 +12,7 @@ import { countedRows } from '../../stand-in/fe/written-tables.ts';
 import { type FakeFe, fakeFe } from './fake-fe.ts';
 
 const USER = 'deployer';
-const STATEMENTS = userStatements({
+const STATEMENTS = createUserStatements({
   ...{ user: USER, identified: `WITH mysql_native_password AS '*${'0'.repeat(40)}'`, isShared: true },
 });
 
@@ -35,7 +35,7 @@ class Rights {
     this.#state = { ...founded, backends, default_volume: 'first' };
   }
 
-  as(user: string): Sql {
+  as(user: string): SqlConnection {
     const query = async (text: string) => {
       const statement = parseStatement(text, '4.1.8');
       authorize(this.#state, user, statement);
@@ -55,7 +55,7 @@ class Rights {
 /** Everything of a deploy that needs a right. */
 async function deployAs(user: string, rights: Rights): Promise<void> {
   const sql = rights.as(user);
-  await checkRights(sql, user);
+  await checkDeployRights(sql, user);
   for (const text of ['ALTER SYSTEM ADD BACKEND "10.0.0.2:9050"', 'ALTER SYSTEM CREATE IMAGE']) await sql.query(text);
   await sql.query('ADMIN SET FRONTEND CONFIG ("tablet_sched_disable_balance" = "true")');
   await sql.query('SHOW BACKEND BLACKLIST');
@@ -64,11 +64,11 @@ async function deployAs(user: string, rights: Rights): Promise<void> {
     properties: {},
     secrets: { 'aws.s3.access_key': 'a', 'aws.s3.secret_key': 'b' },
   });
-  await sendRowStatement(sql, { kind: 'dropRows' }, user);
-  await sendRowStatement(sql, { kind: 'createRows', replicas: 1, backends: 1 }, user);
-  await sendRowStatement(sql, { kind: 'writeRow', number: 1 }, user);
-  expect(await countRows(sql, 'inserts', 1)).toBe(1);
-  await sendRowStatement(sql, { kind: 'dropRows' }, user);
+  await sendWriteCheckStatement(sql, { kind: 'dropRows' }, user);
+  await sendWriteCheckStatement(sql, { kind: 'createRows', replicas: 1, backends: 1 }, user);
+  await sendWriteCheckStatement(sql, { kind: 'writeRow', number: 1 }, user);
+  expect(await countWrittenRows(sql, 'inserts', 1)).toBe(1);
+  await sendWriteCheckStatement(sql, { kind: 'dropRows' }, user);
 }
 
 async function created(statements: readonly string[]): Promise<Rights> {
@@ -107,8 +107,8 @@ describe('a right that is missing', () => {
   afterEach(() => fe.close());
 
   const check = async () => {
-    const { sql } = await login({ connect: fe.connect, user: USER, password: null, timeoutMs: 5000 });
-    return checkRights(sql, USER).finally(() => sql.close());
+    const { sql } = await logInToFe({ connect: fe.connect, user: USER, password: null, timeoutMs: 5000 });
+    return checkDeployRights(sql, USER).finally(() => sql.close());
   };
 
   it('is named with the statement that grants it', async () => {
@@ -133,8 +133,8 @@ describe('a right that is missing', () => {
       sql.startsWith('CREATE USER')
         ? { error: "Getting analyzing error. Detail message: user 'deployer'@'%' already exists!." }
         : 'ok';
-    const { sql } = await login({ connect: fe.connect, user: 'root', password: null, timeoutMs: 5000 });
-    await expect(createUser(sql, { user: USER, password: 'x', isShared: false })).rejects.toMatchObject({
+    const { sql } = await logInToFe({ connect: fe.connect, user: 'root', password: null, timeoutMs: 5000 });
+    await expect(createDeployUser(sql, { user: USER, password: 'x', isShared: false })).rejects.toMatchObject({
       problem: { code: 'E_PASSWORD_WRONG', message: expect.stringContaining('deployer exists') },
     });
     sql.close();

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { setLive } from '#deploy/starrocks/set-live.ts';
+import { applyLiveSettings } from '#deploy/starrocks/set-live.ts';
 import { problemOf } from '../problem-of.ts';
 import { type Answer, type FakeFe, fakeFe } from './fake-fe.ts';
 import { transcript } from './transcript.ts';
@@ -33,7 +33,7 @@ afterEach(() => fe.close());
 const ofFe = { service: 'starrocks-fe', node: { host: '10.0.0.1', port: 9010 } } as const;
 const ofBe = { service: 'starrocks-be', node: { host: '10.88.0.11', port: 9050 } } as const;
 const set = (settings: Readonly<Record<string, string>>, of: typeof ofFe | typeof ofBe = ofFe) =>
-  setLive(
+  applyLiveSettings(
     { connect: fe.connect, user: 'root', password: null, timeoutMs: 2000 },
     { kind: 'setSettings', ...of, settings, expects: 'old', digest: 'new' },
     { limitMs: 5000, pauseMs: 1 },

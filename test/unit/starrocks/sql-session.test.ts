@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { connectSql, type Sql } from '#deploy/starrocks/client.ts';
+import { connectSql, type SqlConnection } from '#deploy/starrocks/client.ts';
 import { isTransientFailure } from '#deploy/starrocks/sql-failure.ts';
 import { SqlSession } from '#deploy/starrocks/sql-session.ts';
 import { problemOf } from '../problem-of.ts';
 import { type Answer, type FakeFe, fakeFe } from './fake-fe.ts';
 
 const INSERT = 'INSERT INTO t VALUES (1)';
-const insert = (sql: Sql) => sql.query(INSERT);
+const insert = (sql: SqlConnection) => sql.query(INSERT);
 const policy = { limitMs: 60_000, pauseMs: 1 };
 
 let fe: FakeFe;

@@ -1,24 +1,30 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { statementText } from '#deploy/starrocks/statements.ts';
+import { nodeStatementText } from '#deploy/starrocks/statements.ts';
 
 const host = '127.0.0.11';
 
 test('each statement is about one node, in the form that real FEs took', () => {
-  expect(statementText({ kind: 'addFollower', host, port: 9010 })).toBe('ALTER SYSTEM ADD FOLLOWER "127.0.0.11:9010"');
-  expect(statementText({ kind: 'addObserver', host, port: 9010 })).toBe('ALTER SYSTEM ADD OBSERVER "127.0.0.11:9010"');
-  expect(statementText({ kind: 'addBackend', host, port: 9050 })).toBe('ALTER SYSTEM ADD BACKEND "127.0.0.11:9050"');
-  expect(statementText({ kind: 'transferLeader', host, port: 9010 })).toBe(
+  expect(nodeStatementText({ kind: 'addFollower', host, port: 9010 })).toBe(
+    'ALTER SYSTEM ADD FOLLOWER "127.0.0.11:9010"',
+  );
+  expect(nodeStatementText({ kind: 'addObserver', host, port: 9010 })).toBe(
+    'ALTER SYSTEM ADD OBSERVER "127.0.0.11:9010"',
+  );
+  expect(nodeStatementText({ kind: 'addBackend', host, port: 9050 })).toBe(
+    'ALTER SYSTEM ADD BACKEND "127.0.0.11:9050"',
+  );
+  expect(nodeStatementText({ kind: 'transferLeader', host, port: 9010 })).toBe(
     'ALTER SYSTEM TRANSFER LEADER TO "127.0.0.11:9010"',
   );
-  expect(statementText({ kind: 'setLocation', host, port: 9050, location: 'rack:r1' })).toBe(
+  expect(nodeStatementText({ kind: 'setLocation', host, port: 9050, location: 'rack:r1' })).toBe(
     'ALTER SYSTEM MODIFY BACKEND "127.0.0.11:9050" SET ("labels.location" = "rack:r1")',
   );
 });
 
 test('a name is sent as it is registered', () => {
   const statement = { kind: 'addBackend', host: 'DB-1.internal', port: 9050 } as const;
-  expect(statementText(statement)).toBe('ALTER SYSTEM ADD BACKEND "DB-1.internal:9050"');
+  expect(nodeStatementText(statement)).toBe('ALTER SYSTEM ADD BACKEND "DB-1.internal:9050"');
 });
 
 test.each([
@@ -33,17 +39,17 @@ test.each([
   '::1',
   '127.0.0.1\n',
 ])('the address %j is not sent', address => {
-  expect(() => statementText({ kind: 'addBackend', host: address, port: 9050 })).toThrow(
+  expect(() => nodeStatementText({ kind: 'addBackend', host: address, port: 9050 })).toThrow(
     'is not the address of a machine',
   );
 });
 
 test.each([0, -1, 65536, 1.5, Number.NaN])('the port %d is not sent', port => {
-  expect(() => statementText({ kind: 'addFollower', host, port })).toThrow('is not a port');
+  expect(() => nodeStatementText({ kind: 'addFollower', host, port })).toThrow('is not a port');
 });
 
 test('an empty label takes the old one away', () => {
-  expect(statementText({ kind: 'setLocation', host, port: 9050, location: '' })).toBe(
+  expect(nodeStatementText({ kind: 'setLocation', host, port: 9050, location: '' })).toBe(
     `ALTER SYSTEM MODIFY BACKEND "${host}:9050" SET ("labels.location" = "")`,
   );
 });
@@ -53,7 +59,7 @@ test('whatever a label holds, it cannot leave its quotes', () => {
     fc.property(fc.string(), fc.string(), (key, value) => {
       const location = `${key}:${value}`;
       try {
-        const text = statementText({ kind: 'setLocation', host, port: 9050, location });
+        const text = nodeStatementText({ kind: 'setLocation', host, port: 9050, location });
         return /^[A-Z ]+ "[\d.:]+" SET \("labels.location" = "[\w.:-]+"\)$/.test(text);
       } catch (error) {
         return String(error).includes('is not a location label');

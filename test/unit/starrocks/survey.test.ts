@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { SqlRow } from '#deploy/starrocks/rows.ts';
 import { SqlFailure } from '#deploy/starrocks/sql-failure.ts';
-import { LIMITS, surveyCluster } from '#deploy/starrocks/survey.ts';
+import { SURVEY_LIMITS, surveyCluster } from '#deploy/starrocks/survey.ts';
 import type { SurveyLimits } from '#deploy/starrocks/survey-access.ts';
 import { type Answer, type FakeFe, fakeFe } from './fake-fe.ts';
 import { transcript } from './transcript.ts';
@@ -61,7 +61,7 @@ const answer = (text: string, changed: Answer): void => {
 };
 
 const survey = (limits: Partial<SurveyLimits> = {}, password: string | null = null, user = 'root') =>
-  surveyCluster({ host: '127.0.0.1', query_port: fe.port, user, password }, { ...LIMITS, ...limits });
+  surveyCluster({ host: '127.0.0.1', query_port: fe.port, user, password }, { ...SURVEY_LIMITS, ...limits });
 
 test('one FE tells the members, tables, disks and settings; the others tell their own settings', async () => {
   const seen = await survey();

@@ -1,17 +1,17 @@
 import { expect, test } from 'vitest';
-import { findings } from '#deploy/look/findings.ts';
-import { declaredMachines } from '#deploy/look/machine-states.ts';
-import { tabletCounts, tabletHealth } from '#deploy/starrocks/tablet-health.ts';
+import { clusterFindings } from '#deploy/look/findings.ts';
+import { declaredMachineStates } from '#deploy/look/machine-states.ts';
+import { parseTabletCounts, tabletHealthOf } from '#deploy/starrocks/tablet-health.ts';
 import { known } from '#deploy/world/world.ts';
 import { cluster as seen } from '../look/seen.ts';
 import { cluster, deployed, withRows } from '../plan/worlds.ts';
 import { transcript } from './transcript.ts';
 
-const counts = tabletCounts(transcript('4.1/proc-statistic-draining.tsv'));
+const counts = parseTabletCounts(transcript('4.1/proc-statistic-draining.tsv'));
 
 test("unhealthy tablets of StarRocks' own database are counted apart", () => {
-  expect(tabletHealth(counts)).toEqual(known({ total: 150, unhealthy: 107, own_unhealthy: 79 }));
-  expect(tabletHealth(tabletCounts([]))).toMatchObject({ known: false });
+  expect(tabletHealthOf(counts)).toEqual(known({ total: 150, unhealthy: 107, own_unhealthy: 79 }));
+  expect(tabletHealthOf(parseTabletCounts([]))).toMatchObject({ known: false });
 });
 
 test('`status` names only the others', () => {
@@ -21,13 +21,13 @@ test('`status` names only the others', () => {
     ...counts,
     backends: rows.backends.map(row => ({ ...row, tablet_num: 110 })),
   }));
-  const [first] = declaredMachines(desired, world, known({ one_replica: [], two_replicas: [], cut: false }));
+  const [first] = declaredMachineStates(desired, world, known({ one_replica: [], two_replicas: [], cut: false }));
   expect(first?.if_it_fails).toEqual({ severity: 'unknown', why: 'not known: 28 unhealthy tablets' });
 });
 
 test('`look` only warns if they are all that is unhealthy, as on a new cluster', () => {
   const found = (unhealthy: number) =>
-    findings(seen(3, { tablets: known({ total: 144, unhealthy, own_unhealthy: 50 }) }));
+    clusterFindings(seen(3, { tablets: known({ total: 144, unhealthy, own_unhealthy: 50 }) }));
   expect(found(50)).toMatchObject([{ level: 'warning', text: expect.stringContaining('_statistics_') }]);
   expect(found(53)).toMatchObject([{ level: 'bad', text: expect.stringMatching(/^53 of 144 tablets are unhealthy/) }]);
 });

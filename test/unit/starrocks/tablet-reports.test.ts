@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { withReports } from '#deploy/starrocks/tablet-reports.ts';
-import { newBackend } from '#deploy/world/fresh-world.ts';
+import { withTabletReportTimes } from '#deploy/starrocks/tablet-reports.ts';
+import { newBackendRow } from '#deploy/world/fresh-world.ts';
 
 const now = Date.parse('2026-01-01T12:00:30Z');
 const row = (host: string, time: string) => ({
-  ...newBackend(host, 9050),
+  ...newBackendRow(host, 9050),
   alive: true,
   raw: { Status: JSON.stringify({ lastSuccessReportTabletsTime: time, isActive: true }) },
 });
@@ -15,7 +15,7 @@ it.each([
   ['a leader’s machine in Kolkata', '17:30:02', '17:29:20'],
 ])('reads when the leader last got the tablets of each BE, in the time of %s', (_, newest, older) => {
   const rows = [row('a', `2026-01-01 ${newest}`), row('b', `2026-01-01 ${older}`), row('c', 'N/A')];
-  expect(withReports(rows, now).map(({ reported }) => reported)).toEqual([
+  expect(withTabletReportTimes(rows, now).map(({ reported }) => reported)).toEqual([
     '2026-01-01 12:00:02',
     '2026-01-01 11:59:20',
     undefined,

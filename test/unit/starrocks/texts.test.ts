@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { classify, passes } from '#deploy/starrocks/texts.ts';
+import { classifySqlError, isTransientFault } from '#deploy/starrocks/texts.ts';
 import { refusal } from './transcript.ts';
 
 test.each([
@@ -13,7 +13,7 @@ test.each([
   ['ALTER SYSTEM ADD BACKEND "10.88.0.11"', 'refused'],
   ['SHOW NOTHING', 'refused'],
 ])('what a real FE said to %s is understood', (statement, fault) => {
-  expect(classify(refusal(statement) ?? 'it succeeded')).toBe(fault);
+  expect(classifySqlError(refusal(statement) ?? 'it succeeded')).toBe(fault);
 });
 
 test.each([
@@ -29,10 +29,14 @@ test.each([
   ['Commit policy: SIMPLE_MAJORITY required 1 replica. But none were active with this master', 'no-leader'],
   ["invalid location format: bad label, should be like: 'key:val'.", 'refused'],
 ])('%s', (message, fault) => {
-  expect(classify(message)).toBe(fault);
+  expect(classifySqlError(message)).toBe(fault);
 });
 
 test('a lock, an election, silence and a cut pass; a refusal does not', () => {
-  expect((['busy', 'no-leader', 'timeout', 'closed'] as const).map(passes)).toEqual([true, true, true, true]);
-  expect((['access-denied', 'already-exists', 'refused'] as const).map(passes)).toEqual([false, false, false]);
+  expect((['busy', 'no-leader', 'timeout', 'closed'] as const).map(isTransientFault)).toEqual([true, true, true, true]);
+  expect((['access-denied', 'already-exists', 'refused'] as const).map(isTransientFault)).toEqual([
+    false,
+    false,
+    false,
+  ]);
 });

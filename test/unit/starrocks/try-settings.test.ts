@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { type NodeHealth, trySettings } from '#deploy/starrocks/try-settings.ts';
-import { newFrontend } from '#deploy/world/fresh-world.ts';
+import { applySettingsOnTrial, type NodeHealth } from '#deploy/starrocks/try-settings.ts';
+import { newFrontendRow } from '#deploy/world/fresh-world.ts';
 import type { FrontendRow } from '#deploy/world/world.ts';
 import { problemOf } from '../problem-of.ts';
 import { type FakeFe, fakeFe } from './fake-fe.ts';
@@ -21,7 +21,7 @@ afterEach(() => fe.close());
 const well = (heartbeat: number, change: Partial<FrontendRow> = {}): NodeHealth => ({
   answers: true,
   row: {
-    ...newFrontend('10.0.0.1', 9010, 'LEADER', '1'),
+    ...newFrontendRow('10.0.0.1', 9010, 'LEADER', '1'),
     alive: true,
     start_time: 'yesterday',
     last_heartbeat: String(heartbeat),
@@ -36,7 +36,7 @@ async function tried(health: (look: number) => NodeHealth, limitMs = 60_000): Pr
   const setAlone = async (values: Readonly<Record<string, string>>) => {
     value = values['qe_slow_log_ms'] ?? value;
   };
-  await trySettings(
+  await applySettingsOnTrial(
     {
       kind: 'setSettings',
       service: 'starrocks-fe',

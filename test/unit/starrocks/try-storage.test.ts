@@ -2,7 +2,7 @@ import { createServer, type Server } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { VolumeSettings } from '#deploy/starrocks/storage-volume.ts';
-import { tryStorage } from '#deploy/starrocks/try-storage.ts';
+import { checkStorage } from '#deploy/starrocks/try-storage.ts';
 
 let server: Server;
 let port: number;
@@ -33,7 +33,7 @@ async function asked(properties: Readonly<Record<string, string>>, location = 's
   [requests.length, reached.length] = [0, 0];
   const secrets = location.startsWith('s3') ? { 'aws.s3.access_key': 'id', 'aws.s3.secret_key': 'key' } : {};
   const settings: VolumeSettings = { location, properties, secrets };
-  const outcome = await tryStorage(ask, settings, { key: 'shared_data', timeoutMs: 2000 }).then(
+  const outcome = await checkStorage(ask, settings, { key: 'shared_data', timeoutMs: 2000 }).then(
     () => 'ok',
     error => `${error.message} ${error.problem.hint}`,
   );

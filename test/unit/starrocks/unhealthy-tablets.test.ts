@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Sql } from '#deploy/starrocks/client.ts';
+import type { SqlConnection } from '#deploy/starrocks/client.ts';
 import { readCloneError, readUnhealthyTablets } from '#deploy/starrocks/unhealthy-tablets.ts';
 
 const replicas = (TabletId: string, failed: string) =>
@@ -38,7 +38,7 @@ function leader(answers: typeof ANSWERS) {
     asked.push(text);
     return answers[text] ?? [];
   };
-  return { asked, sql: { query } as unknown as Sql };
+  return { asked, sql: { query } as unknown as SqlConnection };
 }
 
 it('finds the whole replicas of each unhealthy tablet, and asks about each partition once', async () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Sql } from '#deploy/starrocks/client.ts';
+import type { SqlConnection } from '#deploy/starrocks/client.ts';
 import { readVolume, type VolumeSettings, writeVolume } from '#deploy/starrocks/storage-volume.ts';
 import { alter } from '../../stand-in/fe/alter.ts';
 import { type ClusterState, foundedBy } from '../../stand-in/fe/cluster-state.ts';
@@ -8,7 +8,7 @@ import { parseStatement } from '../../stand-in/fe/statement.ts';
 import { volumeNames, volumeRows } from '../../stand-in/fe/storage-volumes.ts';
 
 /** An FE that knows storage volumes. */
-class Volumes implements Sql {
+class Volumes implements SqlConnection {
   #state: ClusterState = foundedBy('one', '10.0.0.1', 9010, 'shared_data');
 
   async query(text: string) {

@@ -1,19 +1,19 @@
 import { expect, test } from 'vitest';
-import { ageOfBackups, type BackupSeen, lateBackups } from '#deploy/verify/backups.ts';
+import { describeBackupAge, lateBackupDeviations, type ObservedBackup } from '#deploy/verify/backups.ts';
 
 const now = new Date('2026-12-24T12:00:00Z');
-const backup = (hours: number, proven = false): BackupSeen => ({
+const backup = (hours: number, proven = false): ObservedBackup => ({
   begun: new Date(now.getTime() - hours * 3_600_000),
   proven,
 });
 const declared = { location: '', properties: {}, secrets: {}, every: '1d', prove: '1w', keep: 14 };
 
-const late = (...all: BackupSeen[]) =>
-  lateBackups(declared, all, now).map(({ expected, found }) => `${expected}: ${found}`);
+const late = (...all: ObservedBackup[]) =>
+  lateBackupDeviations(declared, all, now).map(({ expected, found }) => `${expected}: ${found}`);
 
 test('the age of the last backup, and of the last proven one', () => {
-  expect([ageOfBackups([], now), ageOfBackups([backup(5)], now)]).toMatchSnapshot();
-  const text = ageOfBackups([backup(5), backup(72, true), backup(96, true)], now);
+  expect([describeBackupAge([], now), describeBackupAge([backup(5)], now)]).toMatchSnapshot();
+  const text = describeBackupAge([backup(5), backup(72, true), backup(96, true)], now);
   expect(text).toBe('The last backup is 5 h old, and the last proven one 3 days old.');
 });
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { drainPace } from '#deploy/verify/drain-pace.ts';
+import { describeDrainProgress } from '#deploy/verify/drain-pace.ts';
 
 it.each([
   ['has just begun', 120, { tablets: 120, seconds: 0 }, ''],
@@ -9,5 +9,5 @@ it.each([
   ['takes days', 90_000, { tablets: 100_000, seconds: 86_400 }, ', 10000 moved away in 24 h: about 9 days to go'],
   ['is over', 0, { tablets: 120, seconds: 90 }, ''],
 ])('a drain that %s', (_what, left, drain, said) => {
-  expect(drainPace(left, drain)).toBe(said);
+  expect(describeDrainProgress(left, drain)).toBe(said);
 });

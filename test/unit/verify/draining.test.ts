@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { verify } from '#deploy/verify/verify.ts';
+import { verifyCluster } from '#deploy/verify/verify.ts';
 import { becomes, cluster, withBackends, withRows } from '../plan/worlds.ts';
 
 const desired = cluster([{}, {}, {}]);
@@ -11,7 +11,7 @@ const draining = withBackends(becomes(desired, cluster([{}, {}, {}, { fe: null }
 it("a drain that stands still has the reason in StarRocks' own words", () => {
   const clone_error = 'consecutive full clone needs to delay';
   const world = withRows(draining, rows => ({ ...rows, clone_error }));
-  expect(verify(desired, null, world, new Set())).toMatchObject([
+  expect(verifyCluster(desired, null, world, new Set())).toMatchObject([
     { kind: 'draining', hint: expect.stringContaining(`says: "${clone_error}"`) },
   ]);
 });

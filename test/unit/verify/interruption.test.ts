@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { type Interruption, InterruptionMeter } from '#deploy/verify/interruption.ts';
+import { type ClientInterruption, InterruptionMeter } from '#deploy/verify/interruption.ts';
 
 const [A, B, C] = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;
 const STEP = 50;
@@ -34,7 +34,7 @@ class Probes {
     else this.meter.failed(kind, fe, { begin: this.now - STEP, end: this.now });
   }
 
-  get result(): Interruption {
+  get result(): ClientInterruption {
     return this.meter.result(this.now);
   }
 }
@@ -58,12 +58,12 @@ it('counts failures for each FE, and no gap while another one answers', () => {
 it('expects no answer of an FE that the run has stopped, until it has answered again', () => {
   const probes = new Probes(A, B).pass(1000);
   const { meter, down } = probes;
-  meter.stops(B);
+  meter.beginStop(B);
   // It still answers while its files move into place.
   probes.pass(500);
   down.add(B);
   probes.pass(2000);
-  meter.hasStopped(B);
+  meter.endStop(B);
   probes.pass(12_000);
   const [first, second] = [1000 + 500 + 2000 + 12_000, 1000 + 500];
   expect(probes.result).toMatchObject({ probes: (first + second) / STEP, failed: {} });
@@ -83,14 +83,14 @@ it('expects no answer of an FE that has never given one', () => {
 it('finds the time without a leader, and between which FEs it moved', () => {
   const probes = new Probes(A, B, C).pass(1000);
   const { meter } = probes;
-  meter.leads(A, probes.now);
-  meter.stops(A);
+  meter.recordLeader(A, probes.now);
+  meter.beginStop(A);
   probes.down.add(A);
   probes.hasLeader = false;
   probes.pass(2300);
   probes.hasLeader = true;
   probes.pass(500);
-  meter.leads(B, probes.now);
+  meter.recordLeader(B, probes.now);
   const writes = { count: 1, longest_seconds: 2.4, leader: { from: A, to: B } };
   expect(probes.result).toMatchObject({ failed: {}, reads: none, writes });
   // A later gap has nothing to do with that.
@@ -98,13 +98,13 @@ it('finds the time without a leader, and between which FEs it moved', () => {
   probes.pass(4000);
   probes.hasLeader = true;
   probes.pass(100);
-  meter.leads(B, probes.now);
+  meter.recordLeader(B, probes.now);
   expect(probes.result.writes).toEqual({ count: 2, longest_seconds: 4.1, leader: null });
 });
 
 it('finds the time in which the only FE restarts, from its last answer to the next one', () => {
   const probes = new Probes(A);
-  probes.meter.stops(A);
+  probes.meter.beginStop(A);
   probes.pass(200).down.add(A);
   probes.pass(10_000);
   // Nobody knows yet how long it will be.
@@ -141,7 +141,7 @@ it('blames no FE while the runner itself was too busy to listen', () => {
 
 /** Sends an INSERT that ends after so many milliseconds. */
 function insert(probes: Probes, ms: number, error: string | null = null): Probes {
-  const ends = probes.meter.sends('inserts', probes.now);
+  const ends = probes.meter.beginStatement('inserts', probes.now);
   ends(error, probes.pass(ms).now);
   return probes;
 }
@@ -167,23 +167,23 @@ it('counts each statement that fails, in a pause from the first one until one is
 
 it('takes a statement that is slow, or still waits at the end, for a pause and no failure', () => {
   const probes = insert(new Probes(A), 2000);
-  probes.meter.sends('inserts', probes.now);
+  probes.meter.beginStatement('inserts', probes.now);
   expect(probes.pass(3000).result.inserts).toMatchObject({ failed: 0, pauses: { count: 2, longest_seconds: 3 } });
 });
 
 it('blames no statement for the time in which the runner was too busy to listen', () => {
   const { meter, now } = new Probes(A).pass(1000);
-  meter.sends('loads', now)(null, now + 5000);
+  meter.beginStatement('loads', now)(null, now + 5000);
   expect(meter.result(now + 5000).loads?.pauses).toEqual(none);
 });
 
 it('calls an FE away from its stop until it answers again', () => {
   const probes = new Probes(A, B);
   const away = () => [A, B].filter(fe => probes.meter.isAway(fe));
-  probes.meter.stops(A);
+  probes.meter.beginStop(A);
   probes.pass(100).down.add(A);
   expect(away()).toEqual([A]);
-  probes.meter.hasStopped(A);
+  probes.meter.endStop(A);
   probes.pass(100).down.clear();
   expect(away()).toEqual([A]);
   probes.pass(100);

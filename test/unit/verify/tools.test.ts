@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { monitoringRows } from '#deploy/verify/tools.ts';
-import { verify } from '#deploy/verify/verify.ts';
+import { verifyCluster } from '#deploy/verify/verify.ts';
 import type { Container, World } from '#deploy/world/world.ts';
 import { cluster, deployed, holding, silent, withContainer, withMachine } from '../plan/worlds.ts';
 
@@ -9,7 +9,7 @@ const well = deployed(watched);
 const GRAFANA = '10.0.0.3/starrocks-grafana';
 
 const found = (world: World, desired = watched) =>
-  verify(desired, null, world, new Set()).map(({ node, severity, found }) => [node, severity, found]);
+  verifyCluster(desired, null, world, new Set()).map(({ node, severity, found }) => [node, severity, found]);
 
 const withGrafana = (change: Partial<Container>, world = well): World =>
   withContainer(world, '10.0.0.3', 'starrocks-grafana', change);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Deviation } from '#deploy/verify/deviation.ts';
-import { verify } from '#deploy/verify/verify.ts';
-import { type HostWorld, known, unknown } from '#deploy/world/world.ts';
+import { verifyCluster } from '#deploy/verify/verify.ts';
+import { known, type ObservedMachine, unknown } from '#deploy/world/world.ts';
 import { emptyMachine } from '../plan/worlds.ts';
 import { beRow, desired, feRow, host, one, rows, three, two, withFe, world } from './cluster.ts';
 
@@ -11,15 +11,15 @@ const leader = feRow(one, { role: 'LEADER', replayed_journal_id: 898 });
 const brief = (findings: readonly Deviation[]) => findings.map(({ kind, node, found }) => [kind, node, found]);
 
 const look = (after: Parameters<typeof rows>[0], wanted = desired()) =>
-  brief(verify(wanted, null, world(rows(after)), nobody));
+  brief(verifyCluster(wanted, null, world(rows(after)), nobody));
 
 test('a cluster that is as declared has no finding', () => {
-  expect(verify(desired(), world(rows()), world(rows()), nobody)).toEqual([]);
+  expect(verifyCluster(desired(), world(rows()), world(rows()), nobody)).toEqual([]);
 });
 
 test('when no leader answers nothing else is judged', () => {
   const after = { ...world(rows()), cluster: unknown('127.0.0.11: no answer within 20 s') };
-  expect(verify(desired(), null, after, nobody)).toEqual([
+  expect(verifyCluster(desired(), null, after, nobody)).toEqual([
     {
       ...{ kind: 'unknown', severity: 'error', node: null, expected: "the leader's rows" },
       found: '127.0.0.11: no answer within 20 s',
@@ -56,7 +56,7 @@ test('a dead BE tells its ErrMsg, a dead FE does not: what stands there explains
 test('a dead node in maintenance is a warning', () => {
   const wanted = desired([host(one), host(two), host(three, { maintenance: true })]);
   const after = rows({ frontends: [leader, feRow(two), feRow(three, { alive: false })] });
-  expect(verify(wanted, null, world(after), nobody)).toMatchObject([{ kind: 'dead', severity: 'warning' }]);
+  expect(verifyCluster(wanted, null, world(after), nobody)).toMatchObject([{ kind: 'dead', severity: 'warning' }]);
 });
 
 test('an FE that is alive and has not joined', () => {
@@ -115,7 +115,7 @@ test('a location that was declared and is another; none declared judges none', (
   const backends = [beRow(one), beRow(two, { location: 'rack:r9' }), beRow(three, { location: 'rack:r3' })];
   expect(look({ backends }, wanted)).toEqual([['wrong-location', `${one}/starrocks-be`, 'no location']]);
   const after = { ...world(rows({ backends })), old_locations: { [two]: 'rack:r9' } };
-  expect(brief(verify(wanted, null, after, nobody))).toContainEqual([
+  expect(brief(verifyCluster(wanted, null, after, nobody))).toContainEqual([
     ...['wrong-location', `${two}/starrocks-be`, 'rack:r9'],
   ]);
 });
@@ -155,7 +155,7 @@ const machine = (fe: string | null, be: string | null, clock_skew_ms = 0) =>
     },
     be: { 'starrocks-be': { storage: 'whole', cluster_id: be, member: be } },
     containers: [],
-  } as unknown as HostWorld);
+  } as unknown as ObservedMachine);
 
 test('metadata or storage of another cluster is a second cluster, however healthy the rows look', () => {
   const hosts = {
@@ -163,7 +163,7 @@ test('metadata or storage of another cluster is a second cluster, however health
     [two]: machine('919351034', null),
     [three]: machine(null, '7'),
   };
-  expect(brief(verify(desired(), null, world(rows(), { hosts }), nobody))).toEqual([
+  expect(brief(verifyCluster(desired(), null, world(rows(), { hosts }), nobody))).toEqual([
     ['second-cluster', `${two}/starrocks-fe`, 'metadata of cluster 919351034'],
     ['second-cluster', `${three}/starrocks-be`, 'storage of cluster 7'],
   ]);
@@ -178,8 +178,8 @@ test('a container that runs another image than its label stands for', () => {
   ];
   const found = machine(null, null);
   if (!found.known) throw new Error(found.reason);
-  const hosts = { [address]: known({ ...found.value, containers } as unknown as HostWorld) };
-  expect(brief(verify(wanted, null, world(rows(), { hosts }), nobody))).toEqual([
+  const hosts = { [address]: known({ ...found.value, containers } as unknown as ObservedMachine) };
+  expect(brief(verifyCluster(wanted, null, world(rows(), { hosts }), nobody))).toEqual([
     ['wrong-image', `${address}/starrocks-fe`, 'mirror/fe:patched'],
   ]);
 });
@@ -194,8 +194,8 @@ test('a change of the release that was broken off, with tablets not balanced as 
     },
     be: {},
     containers: [],
-  } as unknown as HostWorld);
-  expect(brief(verify(desired(), null, world(rows(), { hosts: { [two]: noted } }), nobody))).toEqual([
+  } as unknown as ObservedMachine);
+  expect(brief(verifyCluster(desired(), null, world(rows(), { hosts: { [two]: noted } }), nobody))).toEqual([
     ['balance-held', null, `its old settings are saved on ${two}, and nobody has restored them`],
   ]);
 });
@@ -206,13 +206,13 @@ test('a BE machine whose clock is wrong is a warning, by the clock of the leader
     [two]: machine(null, null, 64_000),
     [three]: machine(null, null, 372_000),
   };
-  expect(verify(desired(), null, world(rows(), { hosts }), nobody)).toMatchObject([
+  expect(verifyCluster(desired(), null, world(rows(), { hosts }), nobody)).toMatchObject([
     { kind: 'wrong-clock', severity: 'warning', node: three, found: '5 min ahead' },
   ]);
 });
 
 test('replicas of one tablet that differ are a warning', () => {
-  expect(verify(desired(), null, world(rows({ inconsistent_tablets: 1 })), nobody)).toMatchObject([
+  expect(verifyCluster(desired(), null, world(rows({ inconsistent_tablets: 1 })), nobody)).toMatchObject([
     { kind: 'replicas-differ', severity: 'warning', node: null, found: '1 tablet has replicas with different data' },
   ]);
   expect(look({ inconsistent_tablets: 0 })).toEqual([]);
@@ -226,7 +226,7 @@ test('two cluster ids among the rows', () => {
 
 test('Alive true is not believed of a node that does not answer by itself', () => {
   const answers = { [`${two}/starrocks-be`]: known(false), [`${three}/starrocks-fe`]: unknown('no way to it') };
-  expect(verify(desired(), null, world(rows(), { answers }), nobody)).toMatchObject([
+  expect(verifyCluster(desired(), null, world(rows(), { answers }), nobody)).toMatchObject([
     { kind: 'silent', severity: 'error', node: `${two}/starrocks-be` },
     { kind: 'silent', severity: 'warning', node: `${three}/starrocks-fe`, found: 'no way to it' },
   ]);
@@ -234,13 +234,13 @@ test('Alive true is not believed of a node that does not answer by itself', () =
 
 test('an open root is found only where a password is configured', () => {
   const after = rows({ root_open: true });
-  expect(verify(desired(), null, world(after), nobody)).toEqual([]);
+  expect(verifyCluster(desired(), null, world(after), nobody)).toEqual([]);
   const wanted = { ...desired(), password_env: 'STARROCKS_PASSWORD' };
-  expect(verify(wanted, null, world(after), nobody)).toMatchObject([{ kind: 'root-open', severity: 'error' }]);
+  expect(verifyCluster(wanted, null, world(after), nobody)).toMatchObject([{ kind: 'root-open', severity: 'error' }]);
 });
 
 const compare = (after: Parameters<typeof rows>[0], named: ReadonlySet<string> = nobody, before = rows()) =>
-  brief(verify(desired(), world(before), world(rows(after)), named));
+  brief(verifyCluster(desired(), world(before), world(rows(after)), named));
 
 test('a node that restarted although no step named it', () => {
   const backends = [beRow(one), beRow(two, { last_start_time: '2026-11-23 13:00:00' }), beRow(three)];
@@ -254,8 +254,8 @@ test('a node that a killed run had just restarted is no change, though the leade
   const backends = [beRow(one), beRow(two, { last_start_time: '2026-11-23 13:00:02' }), beRow(three)];
   const since = (started_at: string) => {
     const container = { service: 'starrocks-be', started_at };
-    const hosts = { [two]: known({ ...emptyMachine(), containers: [container] } as unknown as HostWorld) };
-    return brief(verify(desired(), world(rows(), { hosts }), world(rows({ backends })), nobody));
+    const hosts = { [two]: known({ ...emptyMachine(), containers: [container] } as unknown as ObservedMachine) };
+    return brief(verifyCluster(desired(), world(rows(), { hosts }), world(rows({ backends })), nobody));
   };
   expect(since('2026-11-23T13:00:00.123456789Z')).toEqual([]);
   expect(since('2026-11-23T12:22:33.9Z')).toHaveLength(1);
@@ -306,19 +306,19 @@ test('a stranger that vanished was somebody’s: its row is missed', () => {
 test('without an earlier observation of the rows nothing is compared', () => {
   const before = { ...world(rows()), cluster: unknown('no leader yet') };
   const after = rows({ backends: [beRow(one, { id: '9' }), beRow(two), beRow(three)] });
-  expect(verify(desired(), before, world(after), nobody)).toEqual([]);
+  expect(verifyCluster(desired(), before, world(after), nobody)).toEqual([]);
 });
 
 test('every finding says what to do', () => {
   const after = rows({ frontends: [leader], backends: [beRow(one, { system_decommissioned: true })], root_open: true });
-  const findings = verify({ ...desired(), password_env: 'P' }, world(rows()), world(after), nobody);
+  const findings = verifyCluster({ ...desired(), password_env: 'P' }, world(rows()), world(after), nobody);
   expect(findings.map(finding => finding.kind)).toContain('missing');
   expect(findings.filter(({ hint, expected, found }) => hint === '' || expected === '' || found === '')).toEqual([]);
 });
 
 const withContainer = (
   state: 'exited' | 'running' | 'restarting',
-): Record<string, ReturnType<typeof known<HostWorld>>> => {
+): Record<string, ReturnType<typeof known<ObservedMachine>>> => {
   const container = { service: 'starrocks-be', digest: 'd', image: 'starrocks:3.3.18', image_id: '', health: 'none' };
   const rest = { started_at: '', restarts: 0, mounts: {} };
   return {
@@ -327,7 +327,7 @@ const withContainer = (
       containers: [{ ...container, ...rest, state }],
       fe: { state: {} },
       be: {},
-    } as unknown as HostWorld),
+    } as unknown as ObservedMachine),
   };
 };
 
@@ -337,7 +337,7 @@ test.each([
 ] as const)('a dead BE whose container is %s', (state, found, hint) => {
   const dead = rows({ backends: [beRow(one), beRow(two), beRow(three, { alive: false })] });
   const after = world(dead, { hosts: withContainer(state) });
-  expect(verify(desired(), null, after, nobody)).toMatchObject([
+  expect(verifyCluster(desired(), null, after, nobody)).toMatchObject([
     { kind: 'dead', node: `${three}/starrocks-be`, found, hint: expect.stringMatching(hint) },
   ]);
 });
@@ -354,8 +354,8 @@ test.each([
 ] as const)('a node that a reboot has stopped says so while the reboot is %s', (reboot, lock, found, hint) => {
   const dead = rows({ backends: [beRow(one), beRow(two), beRow(three, { alive: false })] });
   const [machine] = Object.values(withContainer('exited'));
-  const rebooted = { [three]: known({ ...(machine?.known && machine.value), reboot, lock } as HostWorld) };
-  expect(verify(desired(), null, world(dead, { hosts: rebooted }), nobody)).toMatchObject([
+  const rebooted = { [three]: known({ ...(machine?.known && machine.value), reboot, lock } as ObservedMachine) };
+  expect(verifyCluster(desired(), null, world(dead, { hosts: rebooted }), nobody)).toMatchObject([
     { kind: 'dead', found: expect.stringMatching(found), hint: expect.stringMatching(hint) },
   ]);
 });
@@ -363,7 +363,7 @@ test.each([
 test('a cluster that was stopped as a whole says which nodes somebody stopped', () => {
   const answers = { [`${three}/starrocks-be`]: known(false), [`${three}/starrocks-fe`]: known(false) };
   const after = { ...world(rows(), { hosts: withContainer('exited'), answers }), cluster: unknown('nobody answers') };
-  expect(brief(verify(desired(), null, after, nobody))).toEqual([
+  expect(brief(verifyCluster(desired(), null, after, nobody))).toEqual([
     ['unknown', null, 'nobody answers'],
     ['silent', `${three}/starrocks-be`, 'none: it was stopped on purpose'],
   ]);

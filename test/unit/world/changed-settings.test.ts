@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { changedSettings } from '#deploy/world/changed-settings.ts';
+import { describeSettingChanges } from '#deploy/world/changed-settings.ts';
 
 test('a change is named as the person made it', () => {
-  const named = (before: string, after: string) => changedSettings(`# why\nmeta_dir = /a\n${before}`, after);
+  const named = (before: string, after: string) => describeSettingChanges(`# why\nmeta_dir = /a\n${before}`, after);
   const rest = 'meta_dir = /a\n';
   expect(named('qe_max_connection = 4096', `${rest}qe_max_connection = 4097`)).toBe('qe_max_connection 4096 → 4097');
   expect(named('', `${rest}qe_max_connection = 4097`)).toBe('qe_max_connection = 4097');
@@ -12,12 +12,12 @@ test('a change is named as the person made it', () => {
 });
 
 test('no secret and no long value is shown, also not the old one', () => {
-  const secret = changedSettings('ssl_keystore_password = 0ld-Secret', 'ssl_keystore_password = n3w-Secret');
+  const secret = describeSettingChanges('ssl_keystore_password = 0ld-Secret', 'ssl_keystore_password = n3w-Secret');
   expect(secret).toBe('another ssl_keystore_password');
   for (const name of ['auth_token', 'default_master_key', 'starmgr_s3_sk'])
-    expect(changedSettings(`${name} = 0ld`, `${name} = n3w`)).toBe(`another ${name}`);
-  expect(changedSettings('url = http://me:0ld@a', 'url = http://a')).toBe('another url');
-  expect(changedSettings('JAVA_OPTS = "-Xmx1g"', `JAVA_OPTS = "${'-XX:+UseG1GC '.repeat(9)}"`)).toBe(
+    expect(describeSettingChanges(`${name} = 0ld`, `${name} = n3w`)).toBe(`another ${name}`);
+  expect(describeSettingChanges('url = http://me:0ld@a', 'url = http://a')).toBe('another url');
+  expect(describeSettingChanges('JAVA_OPTS = "-Xmx1g"', `JAVA_OPTS = "${'-XX:+UseG1GC '.repeat(9)}"`)).toBe(
     'another JAVA_OPTS',
   );
 });

@@ -1,12 +1,12 @@
-import { DIGESTS, readDigests } from '#compiler/emit/kept-digests.ts';
-import type { Desired } from '#deploy/repository/desired.ts';
-import { worldOf } from '#deploy/review/world-of.ts';
+import { DIGESTS_FILE, parseDigestsFile } from '#compiler/emit/kept-digests.ts';
+import type { DesiredState } from '#deploy/repository/desired.ts';
+import { assumedWorld } from '#deploy/review/world-of.ts';
 import { known, type World } from '#deploy/world/world.ts';
 import { side, three } from '../review/sides.ts';
 
 /** Three machines with an FE and a BE each, as cluster.yaml is really compiled for them. */
 export class Compiled {
-  readonly desired: Desired;
+  readonly desired: DesiredState;
 
   /** @param more further keys of cluster.yaml */
   constructor(more = '', { version = '4.1.8', hosts = three as readonly string[], founder = '192.168.1.10' } = {}) {
@@ -18,7 +18,7 @@ export class Compiled {
       );
       return [address, new Map(texts)] as const;
     });
-    this.desired = { cluster: json, files: new Map(ofHosts), digests: readDigests(files.get(DIGESTS) ?? '') };
+    this.desired = { cluster: json, files: new Map(ofHosts), digests: parseDigestsFile(files.get(DIGESTS_FILE) ?? '') };
   }
 
   text(address: string, path: string): string {
@@ -27,7 +27,7 @@ export class Compiled {
 
   /** The world in which this deploy finds the machines as another one has left them. */
   runningAs(before: Compiled): World {
-    const world = worldOf(before.desired.cluster, this.desired.cluster);
+    const world = assumedWorld(before.desired.cluster, this.desired.cluster);
     const hosts = this.desired.cluster.hosts.map(({ address, files }) => {
       const machine = world.hosts[address];
       if (machine?.known !== true) throw new Error(`${address} is not known`);

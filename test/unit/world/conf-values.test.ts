@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
-import { confAsRead } from '#deploy/world/conf-values.ts';
+import { parseHandWrittenConf } from '#deploy/world/conf-values.ts';
 
-const read = (text: string, kind: 'fe' | 'be' = 'fe') => Object.fromEntries(confAsRead(kind, text, { HOME: '/srv' }));
+const read = (text: string, kind: 'fe' | 'be' = 'fe') =>
+  Object.fromEntries(parseHandWrittenConf(kind, text, { HOME: '/srv' }));
 
 it.each([
   ['an equals sign', 'qe_slow_log_ms = 777'],

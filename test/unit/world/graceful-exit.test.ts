@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { prove } from '#deploy/prove/prove.ts';
-import { stop } from '#deploy/rules/rule.ts';
-import { gracefully } from '#deploy/world/graceful-exit.ts';
+import { provePlan } from '#deploy/prove/prove.ts';
+import { stopOperation } from '#deploy/rules/rule.ts';
+import { withGracefulExit } from '#deploy/world/graceful-exit.ts';
 import type { Operation } from '#deploy/world/operation.ts';
-import { type Request, view } from '#deploy/world/situation.ts';
+import { buildView, type RunRequest } from '#deploy/world/situation.ts';
 import { stepTitle } from '#deploy/world/step.ts';
 import type { World } from '#deploy/world/world.ts';
 import {
@@ -25,7 +25,7 @@ function told(operation: Operation): string {
 }
 
 /** What the steps do to FEs, by title. */
-const frontends = (desired: ReturnType<typeof cluster>, world: World, request: Request = everything) =>
+const frontends = (desired: ReturnType<typeof cluster>, world: World, request: RunRequest = everything) =>
   plannedSteps(desired, world, request)
     .filter(step => step.service === 'starrocks-fe')
     .map(step => [stepTitle(step), ...step.operations.map(told)]);
@@ -82,10 +82,10 @@ describe('the release that an FE runs decides how it ends', () => {
       ...rows,
       frontends: rows.frontends.map(row => ({ ...row, version })),
     }));
-    const v = view({ desired: now, world, request: everything, memory: { started: {}, unhealthy_before: null } });
+    const v = buildView({ desired: now, world, request: everything, memory: { started: {}, unhealthy_before: null } });
     const [, follower] = v.frontends;
     if (follower === undefined) throw new Error('no follower');
-    expect(gracefully(v, follower, [stop(follower)]).map(told)).toEqual([expected]);
+    expect(withGracefulExit(v, follower, [stopOperation(follower)]).map(told)).toEqual([expected]);
   });
 });
 
@@ -106,7 +106,7 @@ describe('an FE that does not come back', () => {
 
   it('finishes them when a person stops its machine, not when the whole cluster stops: nobody would serve its clients', () => {
     const now = cluster(three(), { version });
-    const stop = (hosts: Request['hosts']) =>
+    const stop = (hosts: RunRequest['hosts']) =>
       frontends(now, deployed(now), { hosts, service: null, intent: 'stop' }).map(([, ...operations]) => operations);
     expect(stop(new Set(['10.0.0.1']))).toEqual([['transferLeader 10.0.0.2', 'stop gracefully']]);
     expect(stop(null)).toEqual([['stop'], ['stop'], ['stop']]);
@@ -116,6 +116,6 @@ describe('an FE that does not come back', () => {
 it('no fault in a rollout on 4.2 costs the majority, wherever it strikes', () => {
   const now = cluster(three('changed'), { version: '4.2.0' });
   const world = meets(now, deployed(cluster(three(), { version: '4.2.0' })));
-  const { problem } = prove(now, world, everything, makePlan(now, world, everything));
+  const { problem } = provePlan(now, world, everything, makePlan(now, world, everything));
   expect(problem).toBeNull();
 });

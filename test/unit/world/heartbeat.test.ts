@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { next } from '#deploy/plan/next.ts';
-import { violations } from '#deploy/prove/invariants.ts';
-import { type Gate, holds } from '#deploy/world/gates.ts';
-import { view } from '#deploy/world/situation.ts';
+import { decideNext } from '#deploy/plan/next.ts';
+import { invariantViolations } from '#deploy/prove/invariants.ts';
+import { type SafetyGate, whyGateFails } from '#deploy/world/gates.ts';
+import { buildView } from '#deploy/world/situation.ts';
 import { stepTitle } from '#deploy/world/step.ts';
 import { known, type World } from '#deploy/world/world.ts';
 import { cluster, deployed, everything, type HostSketch, heardAt, meets, uploaded } from '../plan/worlds.ts';
@@ -20,13 +20,13 @@ const met = (desired: ClusterJson, lates: Readonly<Record<string, string>>): Wor
 
 /** What is done next, or why nothing is. */
 function said(desired: ClusterJson, world: World): string {
-  const decision = next(view({ desired, world, request: everything, memory }));
+  const decision = decideNext(buildView({ desired, world, request: everything, memory }));
   if (decision.kind === 'wave') return decision.steps.map(stepTitle).join(', ');
   return decision.kind === 'wait' ? `wait until ${decision.reason}` : decision.kind;
 }
 
-const gate = (one: Gate, world: World): string | null =>
-  holds(one, view({ desired: cluster(three), world, request: everything, memory }));
+const gate = (one: SafetyGate, world: World): string | null =>
+  whyGateFails(one, buildView({ desired: cluster(three), world, request: everything, memory }));
 
 describe('a node of which the leader hears nothing, though it is still called alive and answers by itself', () => {
   it.each([
@@ -78,7 +78,7 @@ describe('a node of which the leader hears nothing, though it is still called al
     const cutOff = met(desired, late('10.0.0.3/starrocks-fe', '10.0.0.3/starrocks-be'));
     const restart = (service: 'starrocks-fe' | 'starrocks-be') =>
       [world, cutOff].flatMap(at =>
-        violations(desired, { world: at, away: {} }, [
+        invariantViolations(desired, { world: at, away: {} }, [
           {
             action: 'restart',
             host: '10.0.0.2',

@@ -3,8 +3,8 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
 import { stateKey } from '#deploy/prove/state-key.ts';
 import { afterHeartbeats } from '#deploy/world/after-heartbeats.ts';
-import { outcomes } from '#deploy/world/operation.ts';
-import { convergeAll, type Request } from '#deploy/world/situation.ts';
+import { operationOutcomes } from '#deploy/world/operation.ts';
+import { FULL_DEPLOY, type RunRequest } from '#deploy/world/situation.ts';
 import { unknown, type World } from '#deploy/world/world.ts';
 import { becomes, cluster, deployed, emptyWorld, stopped } from '../plan/worlds.ts';
 
@@ -28,11 +28,11 @@ describe('what a cluster does by itself', () => {
 describe('an operation', () => {
   const three = cluster([{}, {}, {}]);
   const next = cluster([{}, {}, {}], { version: '3.4.10' });
-  const reboot: Request = { ...convergeAll, intent: 'reboot' };
-  it.each<[string, ClusterJson, World, Request]>([
-    ['in a bootstrap', three, emptyWorld(three), convergeAll],
-    ['in an upgrade', next, becomes(next, three), convergeAll],
-    ['when a machine leaves', three, becomes(three, cluster([{}, {}, {}, {}])), convergeAll],
+  const reboot: RunRequest = { ...FULL_DEPLOY, intent: 'reboot' };
+  it.each<[string, ClusterJson, World, RunRequest]>([
+    ['in a bootstrap', three, emptyWorld(three), FULL_DEPLOY],
+    ['in an upgrade', next, becomes(next, three), FULL_DEPLOY],
+    ['when a machine leaves', three, becomes(three, cluster([{}, {}, {}, {}])), FULL_DEPLOY],
     ['in a reboot', three, deployed(three), reboot],
   ])('%s may be repeated after a broken connection: the second time changes nothing', (_, desired, world, request) => {
     const key = (at: World) => stateKey(desired, { world: at, away: {} });
@@ -41,10 +41,10 @@ describe('an operation', () => {
       return steps
         .flatMap(step => step.operations)
         .filter(operation => {
-          at = outcomes(operation, desired, at).done;
+          at = operationOutcomes(operation, desired, at).done;
           // Another image of the metadata does no harm.
           const isImage = operation.kind === 'sql' && operation.statement.kind === 'createImage';
-          return !isImage && key(at) !== key(outcomes(operation, desired, at).done);
+          return !isImage && key(at) !== key(operationOutcomes(operation, desired, at).done);
         });
     });
     expect(changed).toEqual([]);
@@ -58,7 +58,7 @@ describe('a statement that is cut off', () => {
     const [before] = Object.values(world.switches);
     if (before === undefined) throw new Error('no FE has switches');
     const switches = { ...before, tablet_sched_disable_balance: 'true' };
-    const { cutOff } = outcomes({ kind: 'sql', statement: { kind: 'setSwitches', switches } }, three, world);
+    const { cutOff } = operationOutcomes({ kind: 'sql', statement: { kind: 'setSwitches', switches } }, three, world);
     const off = cutOff.map(one => Object.values(one.switches).filter(it => it.tablet_sched_disable_balance === 'true'));
     expect(off.map(all => all.length)).toEqual([0, 1, 2]);
   });

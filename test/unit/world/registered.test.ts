@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { asDeclared, asRegistered } from '#deploy/world/registered.ts';
+import { withDeclaredAddresses, withRegisteredAddress } from '#deploy/world/registered.ts';
 import type { World } from '#deploy/world/world.ts';
 import { known } from '#deploy/world/world.ts';
 import { cluster, deployed, everything, rowsOf, withRows } from '../plan/worlds.ts';
@@ -12,7 +12,7 @@ const healthy = deployed(desired);
 const called = (name: string, names: Readonly<Record<string, string>>): World =>
   withRows(healthy, rows => {
     const backends = rows.backends.map(row => (row.host === '10.0.0.2' ? { ...row, host: name } : row));
-    return asDeclared({ ...rows, backends, names }, desired.hosts);
+    return withDeclaredAddresses({ ...rows, backends, names }, desired.hosts);
   });
 
 describe('a BE that is registered by another name of its machine', () => {
@@ -26,8 +26,8 @@ describe('a BE that is registered by another name of its machine', () => {
 
   it('is spoken of to StarRocks as StarRocks knows it', () => {
     const drain = { kind: 'decommissionBackend', host: '10.0.0.2', port: 9050 } as const;
-    expect(asRegistered(drain, rowsOf(world))).toEqual({ ...drain, host: 'be2.example' });
-    expect(asRegistered({ ...drain, host: '10.0.0.1' }, rowsOf(world)).host).toBe('10.0.0.1');
+    expect(withRegisteredAddress(drain, rowsOf(world))).toEqual({ ...drain, host: 'be2.example' });
+    expect(withRegisteredAddress({ ...drain, host: '10.0.0.1' }, rowsOf(world)).host).toBe('10.0.0.1');
   });
 
   it('stays a stranger if its name leads elsewhere, or nowhere', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { statementText } from '#deploy/starrocks/statements.ts';
+import { nodeStatementText } from '#deploy/starrocks/statements.ts';
 import type { Intent } from '#deploy/verbs.ts';
 import type { ClusterRows, World } from '#deploy/world/world.ts';
 import { cluster, deployed, everything, stopped, withRows } from '../plan/worlds.ts';
@@ -89,7 +89,7 @@ describe('a declared node that is registered by a name', () => {
     const [operation] = waves.flatMap(wave => wave.steps).flatMap(step => step.operations);
     if (operation?.kind !== 'sql' || operation.statement.kind !== 'dropComputeNode')
       throw new Error('it is a statement about a node');
-    expect(statementText(operation.statement)).toBe('ALTER SYSTEM DROP COMPUTE NODE "cn3.example:9052"');
+    expect(nodeStatementText(operation.statement)).toBe('ALTER SYSTEM DROP COMPUTE NODE "cn3.example:9052"');
   });
 
   it.each(['register', 'drop'] as const)('is left alone by `%s`', intent => {

@@ -1,12 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { rowContract } from '#deploy/world/row-contract.ts';
+import { expectedRowChanges } from '#deploy/world/row-contract.ts';
 import { known, type World } from '#deploy/world/world.ts';
 import { becomes, cluster, deployed, emptyWorld, everything, meets } from '../plan/worlds.ts';
 
 const three = cluster([{}, {}, {}]);
-const contract = (desired: ClusterJson, world: World) => rowContract(world, makePlan(desired, world, everything).end);
+const contract = (desired: ClusterJson, world: World) =>
+  expectedRowChanges(world, makePlan(desired, world, everything).end);
 
 describe('the rows that a plan leads to', () => {
   it('are all new in a first bootstrap', () => {

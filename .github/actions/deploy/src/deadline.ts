@@ -11,7 +11,7 @@ interface Bounds {
  * Settles with the work, its time limit or a signal, whichever comes first, and removes its listeners. The work itself
  * goes on until the owner of its stream closes that.
  */
-export function deadline<T>(work: Promise<T>, { ms, late, stops = [] }: Bounds): Promise<T> {
+export function withDeadline<T>(work: Promise<T>, { ms, late, stops = [] }: Bounds): Promise<T> {
   return new Promise((resolve, reject) => {
     const undo: (() => void)[] = [];
     const timer = setTimeout(() => settle(() => reject(late())), ms);

@@ -1,14 +1,14 @@
 import { backUp } from './backup/back-up.ts';
-import { proveNewest } from './backup/prove-newest.ts';
-import { restore, type Wanted } from './backup/restore.ts';
+import { proveNewestBackup } from './backup/prove-newest.ts';
+import { type RestoreRequest, restore } from './backup/restore.ts';
 import type { Env } from './github/client.ts';
 import type { RunReport } from './report/run-report.ts';
 import { changePassword } from './run/change-password.ts';
 import type { OnProgress } from './run/contract.ts';
 import type { NewPassword } from './run/new-password.ts';
-import { run } from './run/run.ts';
+import { executeRun } from './run/run.ts';
 import type { RunOptions } from './run/run-state.ts';
-import { prepare, type RunInput } from './run/start.ts';
+import { prepareRun, type RunInput } from './run/start.ts';
 
 /** The input of a run, with the parts that only one verb reads. */
 export interface VerbInput extends RunInput {
@@ -16,7 +16,7 @@ export interface VerbInput extends RunInput {
   readonly prove?: boolean;
   /** `restore`: `all`, a database, or a table as `sales.orders`. */
   readonly what?: string;
-  readonly task?: Wanted['task'];
+  readonly task?: RestoreRequest['task'];
   /** `password`: gets the new one, for example by asking a person. Default: it is read from the environment. */
   readonly getNewPassword?: () => Promise<NewPassword>;
 }
@@ -35,7 +35,7 @@ interface RunContext {
 export async function runVerb(input: VerbInput, { env, onProgress, signal, begins }: RunContext): Promise<RunReport> {
   switch (input.mode) {
     case 'backup':
-      return (input.prove === true ? proveNewest : backUp)(input, env, onProgress, signal);
+      return (input.prove === true ? proveNewestBackup : backUp)(input, env, onProgress, signal);
     case 'restore': {
       const { what = '', from = '', task = 'data' } = input;
       return restore(input, { what, from, task }, env, onProgress, signal);
@@ -45,8 +45,8 @@ export async function runVerb(input: VerbInput, { env, onProgress, signal, begin
       return changePassword(input, newPassword, env, onProgress, signal);
     }
     default: {
-      const options = await prepare(input, env, onProgress, signal);
-      return run(begins === undefined ? options : { ...options, begins });
+      const options = await prepareRun(input, env, onProgress, signal);
+      return executeRun(begins === undefined ? options : { ...options, begins });
     }
   }
 }

@@ -16,7 +16,7 @@ export interface Problem {
 
 type Given = Omit<Problem, 'host' | 'step'> & Partial<Pick<Problem, 'host' | 'step'>>;
 
-export const problem = (given: Given): Problem => ({ host: null, step: null, ...given });
+export const makeProblem = (given: Given): Problem => ({ host: null, step: null, ...given });
 
 /** The Action throws only this type of error on purpose. Any other error is a bug in the Action. */
 export class DeployError extends Error {
@@ -24,12 +24,12 @@ export class DeployError extends Error {
   constructor(given: Given) {
     super(given.message);
     this.name = 'DeployError';
-    this.problem = problem(given);
+    this.problem = makeProblem(given);
   }
 }
 
 /** Returns null in place of a DeployError. @throws any other error, because that is a bug */
-export const orNull = <T>(work: Promise<T>): Promise<T | null> =>
+export const nullOnDeployError = <T>(work: Promise<T>): Promise<T | null> =>
   work.catch(error => {
     if (error instanceof DeployError) return null;
     throw error;

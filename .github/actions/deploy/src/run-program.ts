@@ -1,7 +1,7 @@
 import { isAbsolute } from 'node:path';
 import { getExecOutput } from '@actions/exec';
 
-export interface Ended {
+export interface ProgramResult {
   readonly exitCode: number;
   readonly stdout: string;
   readonly stderr: string;
@@ -18,7 +18,7 @@ export async function runProgram(
   program: string,
   args: readonly string[],
   options: { readonly cwd?: string; readonly env?: Readonly<Record<string, string>> } = {},
-): Promise<Ended> {
+): Promise<ProgramResult> {
   // @actions/exec would search PATH itself, and print a line for each folder that the user may not read.
   const [tool, words] = isAbsolute(program) ? [program, args] : ['/usr/bin/env', [program, ...args]];
   const quiet = { ...options, silent: true, ignoreReturnCode: true };

@@ -4,9 +4,9 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
-import { alerts } from '#compiler/monitoring/alerts.ts';
-import { backupTimes } from '#compiler/monitoring/backup-times.ts';
-import { overview } from '#compiler/monitoring/overview.ts';
+import { renderAlertRules } from '#compiler/monitoring/alerts.ts';
+import { renderBackupTimeRules } from '#compiler/monitoring/backup-times.ts';
+import { overviewDashboard } from '#compiler/monitoring/overview.ts';
 import { prometheusConfig } from '#compiler/monitoring/prometheus-config.ts';
 import { cluster } from './sample.ts';
 import { scratch } from './scratch.ts';
@@ -15,8 +15,8 @@ const backup = { location: '', properties: {}, secrets: {}, every: '1d', prove: 
 const backedUp = { ...cluster(), backup };
 
 it('a cluster without backups has none of their rules', () => {
-  expect(alerts(cluster())).not.toContain('Backup');
-  expect(overview(cluster())).not.toContain('backup');
+  expect(renderAlertRules(cluster())).not.toContain('Backup');
+  expect(overviewDashboard(cluster())).not.toContain('backup');
   expect(prometheusConfig(cluster(), null)).toContain('rule_files: [alerts.yml]\n');
 });
 
@@ -27,9 +27,9 @@ describe.skipIf(!there)('promtool', () => {
   const { root, save } = scratch();
 
   /** @param times null: nobody has written the file */
-  const fires = (times: Parameters<typeof backupTimes>[1] | null, minutes: number, alert: string | null) => {
-    const rules = save('alerts.yml', alerts(backedUp));
-    const written = times === null ? [] : [save('backups.yml', backupTimes('analytics', times))];
+  const fires = (times: Parameters<typeof renderBackupTimeRules>[1] | null, minutes: number, alert: string | null) => {
+    const rules = save('alerts.yml', renderAlertRules(backedUp));
+    const written = times === null ? [] : [save('backups.yml', renderBackupTimeRules('analytics', times))];
     const test = {
       interval: '10m',
       promql_expr_test: [
@@ -52,10 +52,10 @@ describe.skipIf(!there)('promtool', () => {
   it('accepts the configuration, whether or not there was a backup', () => {
     const config = save('prometheus.yml', prometheusConfig(backedUp, null));
     save('targets.yml', '[]\n');
-    save('alerts.yml', alerts(backedUp));
+    save('alerts.yml', renderAlertRules(backedUp));
     rmSync(join(root, 'backups.yml'), { force: true });
     expect(promtool('check', 'config', config)).toMatchObject({ status: 0, stderr: '' });
-    save('backups.yml', backupTimes('analytics', { last: begin, proven: null }));
+    save('backups.yml', renderBackupTimeRules('analytics', { last: begin, proven: null }));
     expect(promtool('check', 'config', config)).toMatchObject({ status: 0, stderr: '' });
   });
 

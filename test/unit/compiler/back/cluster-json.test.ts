@@ -1,17 +1,17 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
-import { readPrevious } from '#compiler/contract/read-previous.ts';
-import { emit } from '#compiler/emit/emit.ts';
+import { readPreviousClusterJson } from '#compiler/contract/read-previous.ts';
+import { emitCluster } from '#compiler/emit/emit.ts';
 import { cluster, randomCluster } from './sample.ts';
 
-const textOf = (of = cluster()): string => emit(of).files.get('cluster.json')?.text ?? '';
+const textOf = (of = cluster()): string => emitCluster(of).files.get('cluster.json')?.text ?? '';
 
 describe('cluster.json', () => {
   it('is read back as it was written, for any cluster', () => {
     fc.assert(
       fc.property(randomCluster, of => {
-        const { clusterJson, files } = emit(of);
+        const { clusterJson, files } = emitCluster(of);
         expect(readClusterJson(files.get('cluster.json')?.text ?? '')).toEqual({ cluster: clusterJson });
       }),
       { numRuns: 50 },
@@ -19,7 +19,11 @@ describe('cluster.json', () => {
   });
 
   it('lists the files that containers see with the service they move with, and shared ones with none', () => {
-    const listed = emit(cluster()).clusterJson.hosts[0]?.files.map(({ path, mode, service }) => [path, mode, service]);
+    const listed = emitCluster(cluster()).clusterJson.hosts[0]?.files.map(({ path, mode, service }) => [
+      path,
+      mode,
+      service,
+    ]);
     expect(listed).toEqual([
       ['.env', '0644', null],
       ['app.env', '0644', null],
@@ -35,7 +39,7 @@ describe('cluster.json', () => {
   });
 
   it('names the folders of a service absolutely on the machine', () => {
-    expect(emit(cluster()).clusterJson.hosts[0]?.fe?.folders).toContainEqual({
+    expect(emitCluster(cluster()).clusterJson.hosts[0]?.fe?.folders).toContainEqual({
       use: 'meta',
       host: '/opt/starrocks-ha/data/fe/meta',
       container: '/opt/starrocks/fe/meta',
@@ -126,7 +130,7 @@ describe('cluster.json', () => {
 
 describe('the previous cluster.json', () => {
   it('may be missing', () => {
-    expect(readPrevious(null)).toEqual({ json: undefined, problem: null });
+    expect(readPreviousClusterJson(null)).toEqual({ json: undefined, problem: null });
   });
 
   it('may come from an earlier release that wrote less beside the ports', () => {
@@ -136,7 +140,7 @@ describe('the previous cluster.json', () => {
       fe_ports,
       hosts: hosts.map(({ address, be }: { address: string; be: unknown }) => ({ address, be })),
     };
-    expect(readPrevious(JSON.stringify(old))).toEqual({ json: old, problem: null });
+    expect(readPreviousClusterJson(JSON.stringify(old))).toEqual({ json: old, problem: null });
   });
 
   it.each([
@@ -144,13 +148,13 @@ describe('the previous cluster.json', () => {
     ['an unresolved merge', '{\n  "format": 1,\n<<<<<<< HEAD\n  "cluster": "a",\n', 3],
     ['a list', '[]', 1],
   ])('is a problem when it is %s: its ports would be lost', (_what, text, line) => {
-    expect(readPrevious(text)).toMatchSnapshot({ json: undefined, problem: { line } });
+    expect(readPreviousClusterJson(text)).toMatchSnapshot({ json: undefined, problem: { line } });
   });
 
   it('is a problem when a port in it is none', () => {
     const json = JSON.parse(textOf());
     json.hosts[0].be[0].ports.be_port = 99999;
-    expect(readPrevious(JSON.stringify(json)).problem?.message).toBe(
+    expect(readPreviousClusterJson(JSON.stringify(json)).problem?.message).toBe(
       'This is not what the compiler wrote: `/hosts/0/be/0/ports/be_port` must be <= 65535.',
     );
   });

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { emit } from '#compiler/emit/emit.ts';
+import { emitCluster } from '#compiler/emit/emit.ts';
 import { be, cluster, fe, folders, host, resources, ulimits } from './sample.ts';
 import { scratch } from './scratch.ts';
 
@@ -50,7 +50,7 @@ const shapes = cluster({
   ],
 });
 
-const { root } = scratch(emit(shapes).files);
+const { root } = scratch(emitCluster(shapes).files);
 
 it('docker compose is there where the lab is required', () => {
   expect(there || process.env['LAB'] !== 'required').toBe(true);
@@ -123,7 +123,7 @@ describe.skipIf(!there)('docker compose config', () => {
   });
 
   it('mounts what cluster.json says, where it says', () => {
-    const { clusterJson } = emit(shapes);
+    const { clusterJson } = emitCluster(shapes);
     for (const { address, deploy_dir, fe: one, be: bes } of clusterJson.hosts) {
       const { services } = JSON.parse(configOf(address, '--format', 'json').stdout);
       for (const { name, folders } of [...(one === null ? [] : [one]), ...bes]) {

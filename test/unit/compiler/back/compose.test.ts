@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { emit } from '#compiler/emit/emit.ts';
+import { emitCluster } from '#compiler/emit/emit.ts';
 import { be, cluster, host, resources, ulimits, withHost } from './sample.ts';
 
-const textOf = (of: Parameters<typeof emit>[0], address = '192.168.1.10'): string =>
-  emit(of).files.get(`hosts/${address}/docker-compose.yml`)?.text ?? '';
+const textOf = (of: Parameters<typeof emitCluster>[0], address = '192.168.1.10'): string =>
+  emitCluster(of).files.get(`hosts/${address}/docker-compose.yml`)?.text ?? '';
 
 const servicesOf = (...of: Parameters<typeof textOf>) => parse(textOf(...of)).services;
 
@@ -166,7 +166,7 @@ describe('docker-compose.yml', () => {
   });
 
   it('interpolates only what .env holds, and only as ${NAME}', () => {
-    const { files } = emit(withHost(cluster(), '192.168.1.10', () => ({ be: [be(0), be(1)] })));
+    const { files } = emitCluster(withHost(cluster(), '192.168.1.10', () => ({ be: [be(0), be(1)] })));
     const names = new Set(
       [...(files.get('hosts/192.168.1.10/.env')?.text ?? '').matchAll(/^([A-Z0-9_]+)=/gm)].map(match => match[1]),
     );

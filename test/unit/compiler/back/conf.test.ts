@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { beConf, feConf } from '#compiler/emit/conf.ts';
-import { emit } from '#compiler/emit/emit.ts';
+import { renderBeConf, renderFeConf } from '#compiler/emit/conf.ts';
+import { emitCluster } from '#compiler/emit/emit.ts';
 import { cluster } from './sample.ts';
 
 const keysOf = (text: string): string[] => [...text.matchAll(/^([A-Za-z_]+) = /gm)].map(match => match[1] ?? '');
@@ -10,7 +10,7 @@ const exported = (env: string): string[] => [...env.matchAll(/^([A-Z][A-Z0-9_]*)
 
 describe('conf files', () => {
   it('are one text for all hosts, filled from the env file of each', () => {
-    const { files } = emit(cluster());
+    const { files } = emitCluster(cluster());
     const of = (address: string, path: string) => files.get(`hosts/${address}/${path}`)?.text;
     for (const path of ['conf/fe/fe.conf', 'conf/be/be.conf'])
       expect(of('192.168.1.11', path)).toBe(of('192.168.1.10', path));
@@ -20,7 +20,7 @@ describe('conf files', () => {
     ['fe.conf', 'conf/fe/fe.conf', 'starrocks-fe.env'],
     ['be.conf', 'conf/be/be.conf', 'starrocks-be.env'],
   ])('%s names no variable that is missing at the start, where StarRocks would exit', (_name, conf, env) => {
-    const { files } = emit(cluster());
+    const { files } = emitCluster(cluster());
     const text = files.get(`hosts/192.168.1.10/${conf}`)?.text ?? '';
     const there = exported(files.get(`hosts/192.168.1.10/${env}`)?.text ?? '');
     const used = [...text.replace(/^#.*$/gm, '').matchAll(/\$\{([A-Z_]+)\}/g)].map(match => match[1] ?? '');
@@ -29,33 +29,33 @@ describe('conf files', () => {
   });
 
   it('fe.conf binds to the address of the host and takes its ports', () => {
-    expect(feConf({})).toContain('\npriority_networks = ${HOST_IP}/32\nhttp_port = ${HTTP_PORT}\n');
-    expect(feConf({})).toContain('\nmeta_dir = ${STARROCKS_HOME}/meta\n');
-    expect(feConf({})).toContain('-Xmx${FE_HEAP_MIB}m ');
+    expect(renderFeConf({})).toContain('\npriority_networks = ${HOST_IP}/32\nhttp_port = ${HTTP_PORT}\n');
+    expect(renderFeConf({})).toContain('\nmeta_dir = ${STARROCKS_HOME}/meta\n');
+    expect(renderFeConf({})).toContain('-Xmx${FE_HEAP_MIB}m ');
   });
 
   it('be.conf takes folders and memory limit', () => {
-    expect(beConf({})).toContain('\nstorage_root_path = ${BE_STORAGE_ROOT_PATH}\nmem_limit = ${BE_MEM_LIMIT}\n');
+    expect(renderBeConf({})).toContain('\nstorage_root_path = ${BE_STORAGE_ROOT_PATH}\nmem_limit = ${BE_MEM_LIMIT}\n');
   });
 
   it('bound every log that StarRocks writes', () => {
     for (const log of ['sys', 'audit', 'dump', 'internal', 'big_query']) {
-      expect(feConf({})).toContain(`\n${log}_log_roll_num = 10\n`);
-      expect(feConf({})).toContain(`\n${log}_log_delete_age = 7d\n`);
+      expect(renderFeConf({})).toContain(`\n${log}_log_roll_num = 10\n`);
+      expect(renderFeConf({})).toContain(`\n${log}_log_delete_age = 7d\n`);
     }
-    expect(feConf({})).toContain('\nlog_roll_size_mb = 256\nprofile_log_roll_size_mb = 256\n');
-    expect(feConf({})).toContain('\nsys_log_enable_compress = true\naudit_log_enable_compress = true\n');
-    expect(feConf({})).toContain('filecount=5,filesize=50M');
-    expect(beConf({})).toContain('\nsys_log_roll_mode = SIZE-MB-512\nsys_log_roll_num = 10\n');
+    expect(renderFeConf({})).toContain('\nlog_roll_size_mb = 256\nprofile_log_roll_size_mb = 256\n');
+    expect(renderFeConf({})).toContain('\nsys_log_enable_compress = true\naudit_log_enable_compress = true\n');
+    expect(renderFeConf({})).toContain('filecount=5,filesize=50M');
+    expect(renderBeConf({})).toContain('\nsys_log_roll_mode = SIZE-MB-512\nsys_log_roll_num = 10\n');
   });
 
   it('keep statements out of the container’s log, which has room for 500 MB', () => {
-    expect(feConf({})).toContain('\nsys_log_to_console = false\n');
+    expect(renderFeConf({})).toContain('\nsys_log_to_console = false\n');
   });
 
   it('keep spilled data on the first storage disk, outside of the tablets', () => {
-    const [first] = emit(cluster()).clusterJson.hosts[0]?.be[0]?.folders ?? [];
-    const [, folder = ''] = /\nspill_local_storage_dir = (.*)\n/.exec(beConf({})) ?? [];
+    const [first] = emitCluster(cluster()).clusterJson.hosts[0]?.be[0]?.folders ?? [];
+    const [, folder = ''] = /\nspill_local_storage_dir = (.*)\n/.exec(renderBeConf({})) ?? [];
     expect(first?.use).toBe('storage');
     expect(folder.replace('${STARROCKS_HOME}', '/opt/starrocks/be')).toBe(`${first?.container}/spill`);
   });
@@ -63,7 +63,7 @@ describe('conf files', () => {
   it('open to the JVM of a BE what UDFs and data lakes need, under the name that its release reads', () => {
     const opened =
       '"--add-opens=java.base/java.util=ALL-UNNAMED --add-opens=java.base/java.nio=ALL-UNNAMED --add-opens=java.base/sun.nio.ch=ALL-UNNAMED"';
-    const javaOf = (release: string) => /^(JAVA_\w+) = (.*)$/m.exec(beConf({}, '', release))?.slice(1);
+    const javaOf = (release: string) => /^(JAVA_\w+) = (.*)$/m.exec(renderBeConf({}, '', release))?.slice(1);
     expect(javaOf('3.4.10')).toEqual(['JAVA_OPTS_FOR_JDK_9_AND_LATER', opened]);
     expect(['3.5.20', '4.1.8'].map(javaOf)).toEqual([
       ['JAVA_OPTS', opened],
@@ -72,18 +72,18 @@ describe('conf files', () => {
   });
 
   it('let an FE look into the jar of a Java function where Java forbids it by default', () => {
-    const allowed = (release: string) => feConf({}, '', release).includes(' -Djava.security.manager=allow ');
+    const allowed = (release: string) => renderFeConf({}, '', release).includes(' -Djava.security.manager=allow ');
     expect(['3.4.10', '4.1.8', '4.2.0'].map(allowed)).toEqual([false, false, true]);
   });
 
   it('have a person’s JVM options behind ours', () => {
     const options = '-Xmx8g -Djava.security.krb5.conf=/etc/krb5.conf';
-    for (const text of [feConf({}, options), beConf({}, options, '4.1.8')])
+    for (const text of [renderFeConf({}, options), renderBeConf({}, options, '4.1.8')])
       expect(text).toMatch(/\nJAVA_OPTS = "-.* -Xmx8g -Djava\.security\.krb5\.conf=\/etc\/krb5\.conf"\n/);
   });
 
   it('set each key once, an overridden one to what the person wrote', () => {
-    const text = feConf({ sys_log_level: 'WARN', max_bdbje_clock_delta_ms: '10000' });
+    const text = renderFeConf({ sys_log_level: 'WARN', max_bdbje_clock_delta_ms: '10000' });
     expect(text).toMatch(/\n# From cluster.yaml:\nmax_bdbje_clock_delta_ms = 10000\nsys_log_level = WARN\n$/);
     const keys = keysOf(text);
     expect(keys.length).toBe(new Set(keys).size);

@@ -2,24 +2,24 @@ import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
-import { FROM_CLUSTER_YAML } from '#compiler/emit/conf.ts';
-import { emit } from '#compiler/emit/emit.ts';
-import { identityKeys } from '#compiler/emit/env-files.ts';
-import { LATER_LINES } from '#compiler/emit/forms-of-0.2.0.ts';
+import { USER_LINES_HEADING } from '#compiler/emit/conf.ts';
+import { emitCluster } from '#compiler/emit/emit.ts';
+import { identityEnvKeys } from '#compiler/emit/env-files.ts';
+import { LINES_ADDED_AFTER_020 } from '#compiler/emit/forms-of-0.2.0.ts';
 import { serviceDigest } from '#compiler/emit/service-digest.ts';
-import { Shared } from '#compiler/emit/shared.ts';
+import { RenderCache } from '#compiler/emit/shared.ts';
 import type { Cluster } from '#compiler/model/cluster.ts';
 import { be, cluster, digestsOf, fe, host, randomCluster, resources, ulimits, withHost } from './sample.ts';
 
 /** The services whose digest a change of the cluster changes, and those that come and go. */
 function changed(before: Cluster, after: Cluster): string[] {
-  const [old, now] = [digestsOf(emit(before).clusterJson), digestsOf(emit(after).clusterJson)];
+  const [old, now] = [digestsOf(emitCluster(before).clusterJson), digestsOf(emitCluster(after).clusterJson)];
   return [...new Set([...Object.keys(old), ...Object.keys(now)])].filter(name => old[name] !== now[name]).sort();
 }
 
 const hostsChanged = (before: Cluster, after: Cluster): string[] => {
-  const old = new Map(emit(before).clusterJson.hosts.map(({ address, digest }) => [address, digest]));
-  return emit(after)
+  const old = new Map(emitCluster(before).clusterJson.hosts.map(({ address, digest }) => [address, digest]));
+  return emitCluster(after)
     .clusterJson.hosts.filter(({ address, digest }) => old.get(address) !== digest)
     .map(({ address }) => address);
 };
@@ -45,7 +45,7 @@ describe('the digest of a service', () => {
     expect(changed(cluster(), having('a'))).toEqual(['192.168.1.11 starrocks-be']);
     // Compose and the deploy folder must not make two texts equal.
     const values = ['${HTTP_PORT}', '${RPC_PORT}', '8030', '$${RPC_PORT}', '"./a"', '"/opt/starrocks-ha/a"', './a'];
-    const digests = values.map(value => digestsOf(emit(having(value)).clusterJson)['192.168.1.11 starrocks-be']);
+    const digests = values.map(value => digestsOf(emitCluster(having(value)).clusterJson)['192.168.1.11 starrocks-be']);
     expect(new Set(digests).size).toBe(values.length);
   });
 
@@ -97,7 +97,7 @@ describe('the digest of a service', () => {
   });
 
   it('stands in .env, where the label takes it from', () => {
-    const { files, clusterJson } = emit(cluster());
+    const { files, clusterJson } = emitCluster(cluster());
     const env = files.get('hosts/192.168.1.10/.env')?.text;
     expect(env).toContain(`\nFE_DIGEST=${clusterJson.hosts[0]?.fe?.digest}\n`);
     expect(env).toContain(`\nBE_DIGEST=${clusterJson.hosts[0]?.be[0]?.digest}\n`);
@@ -133,12 +133,12 @@ hosts:
 
 const digestWith = (path: string, text: string): string =>
   serviceDigest({
-    ...{ name: 'starrocks-fe', definition: '{}', env: {}, deploy_dir: '/', shared: new Shared() },
+    ...{ name: 'starrocks-fe', definition: '{}', env: {}, deploy_dir: '/', shared: new RenderCache() },
     files: [{ path, text, mode: '0644', services: ['starrocks-fe'] }],
   });
 
 describe('the digest of a service, for each file that its container reads', () => {
-  const isComment = (line: string) => /^\s*#/.test(line) && line !== FROM_CLUSTER_YAML;
+  const isComment = (line: string) => /^\s*#/.test(line) && line !== USER_LINES_HEADING;
   const texts = [...mountedTexts()].filter(([path]) => !/^(\.env|app\.env|docker-compose\.yml)$|\.json$/.test(path));
   const settings = texts.filter(([path]) => /\.(conf|env)$/.test(path));
   // Prometheus reads its files again whenever they change.
@@ -154,16 +154,19 @@ describe('the digest of a service, for each file that its container reads', () =
   });
 
   it.each(settings)('does not change with the order of settings: %s', (path, text) => {
-    const parts = text.split(`\n${FROM_CLUSTER_YAML}\n`).map(part => part.trim().split('\n').reverse().join('\n'));
-    expect(digestWith(path, `${parts.join(`\n${FROM_CLUSTER_YAML}\n`)}\n`)).toBe(digestWith(path, text));
+    const parts = text.split(`\n${USER_LINES_HEADING}\n`).map(part => part.trim().split('\n').reverse().join('\n'));
+    expect(digestWith(path, `${parts.join(`\n${USER_LINES_HEADING}\n`)}\n`)).toBe(digestWith(path, text));
   });
 
   it.each(settings)('changes with each setting: %s', (path, text) => {
     const lines = text.split('\n');
     const changes = lines.flatMap((line, at) =>
-      line === '' || isComment(line) || line === FROM_CLUSTER_YAML || identityKeys(path).has(line.split('=')[0] ?? '')
+      line === '' ||
+      isComment(line) ||
+      line === USER_LINES_HEADING ||
+      identityEnvKeys(path).has(line.split('=')[0] ?? '')
         ? []
-        : [lines.with(at, `${line}1`), ...(LATER_LINES.has(line) ? [] : [lines.toSpliced(at, 1)])],
+        : [lines.with(at, `${line}1`), ...(LINES_ADDED_AFTER_020.has(line) ? [] : [lines.toSpliced(at, 1)])],
     );
     const digests = [lines, ...changes].map(changed => digestWith(path, changed.join('\n')));
     expect(new Set(digests).size).toBe(digests.length);
@@ -179,7 +182,7 @@ describe('the digest of a service, for each file that its container reads', () =
 
 describe('the digest of a host', () => {
   it('covers every file of its folder, with its mode', () => {
-    const { files, clusterJson } = emit(cluster());
+    const { files, clusterJson } = emitCluster(cluster());
     for (const { address, files: listed } of clusterJson.hosts) {
       const folder = [...files].filter(([path]) => path.startsWith(`hosts/${address}/`));
       expect(listed.map(({ path, sha256, mode }) => [path, sha256, mode])).toEqual(
@@ -201,11 +204,13 @@ describe('the digest of a host', () => {
 
 describe('adding a host', () => {
   const folderFiles = (of: Cluster): Map<string, string> =>
-    new Map([...emit(of).files].filter(([path]) => path.startsWith('hosts/')).map(([path, { text }]) => [path, text]));
+    new Map(
+      [...emitCluster(of).files].filter(([path]) => path.startsWith('hosts/')).map(([path, { text }]) => [path, text]),
+    );
 
   it('writes its folder and the files about the whole cluster, and not one byte elsewhere', () => {
-    const before = emit(cluster()).files;
-    const after = emit(cluster({ hosts: [...cluster().hosts, host('192.168.1.13')] })).files;
+    const before = emitCluster(cluster()).files;
+    const after = emitCluster(cluster({ hosts: [...cluster().hosts, host('192.168.1.13')] })).files;
     const touched = [...after].filter(([path, { text }]) => before.get(path)?.text !== text).map(([path]) => path);
     const others = touched.filter(path => !path.startsWith('hosts/192.168.1.13/')).sort();
     expect(others).toEqual(['README.md', 'cluster.json', 'digests.txt', 'monitoring/targets.yml']);

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { emit } from '#compiler/emit/emit.ts';
+import { emitCluster } from '#compiler/emit/emit.ts';
 import { be, cluster, fe, randomCluster, withHost } from './sample.ts';
 
-const textOf = (path: string, of = cluster()): string => emit(of).files.get(`hosts/${path}`)?.text ?? '';
+const textOf = (path: string, of = cluster()): string => emitCluster(of).files.get(`hosts/${path}`)?.text ?? '';
 
 describe('env files', () => {
   it('app.env says who founds and who this host is', () => {
@@ -77,7 +77,7 @@ describe('env files', () => {
   it('hold lines that no reader needs to unquote', () => {
     fc.assert(
       fc.property(randomCluster, of => {
-        for (const [path, { text }] of emit(of).files)
+        for (const [path, { text }] of emitCluster(of).files)
           if (path.endsWith('.env')) expect(text).toMatch(/^([A-Z][A-Z0-9_]*=[A-Za-z0-9_.,:;/%@+-]*\n)+$/);
       }),
       { numRuns: 50 },
@@ -85,6 +85,6 @@ describe('env files', () => {
   });
 
   it('refuse a value that would need quotes instead of writing it', () => {
-    expect(() => emit(cluster({ kafka_host: 'a b' }))).toThrow('KAFKA_HOST would need quotes: "a b"');
+    expect(() => emitCluster(cluster({ kafka_host: 'a b' }))).toThrow('KAFKA_HOST would need quotes: "a b"');
   });
 });

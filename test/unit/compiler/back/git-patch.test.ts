@@ -3,9 +3,9 @@ import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, s
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { emit } from '#compiler/emit/emit.ts';
+import { emitCluster } from '#compiler/emit/emit.ts';
 import type { EmittedFile } from '#compiler/emit/host-folder.ts';
-import { differences, type FoundFile, writtenFiles } from '#compiler/stale/difference.ts';
+import { compareWithCompiled, type FoundFile, filesOfLastCompile } from '#compiler/stale/difference.ts';
 import { gitPatch } from '#compiler/stale/git-patch.ts';
 import { be, cluster, host } from './sample.ts';
 
@@ -37,9 +37,9 @@ function applied(found: ReadonlyMap<string, FoundFile>, patch: string): Map<stri
   );
 }
 
-const before = emit(cluster()).files;
+const before = emitCluster(cluster()).files;
 const previous = before.get('cluster.json')?.text ?? '';
-const grown = emit(
+const grown = emitCluster(
   cluster({ hosts: ['192.168.1.10', '192.168.1.11', '192.168.1.13'].map(address => host(address, { be: [be()] })) }),
 ).files;
 
@@ -50,7 +50,7 @@ describe('the patch that makes generated/ fresh', () => {
       text: before.get('hosts/192.168.1.10/run/bin/fe-entrypoint.sh')?.text ?? '',
       mode: '0644',
     });
-    const patch = gitPatch('generated', differences(grown, found, writtenFiles(previous)), grown, found);
+    const patch = gitPatch('generated', compareWithCompiled(grown, found, filesOfLastCompile(previous)), grown, found);
     const plain = (files: ReadonlyMap<string, EmittedFile>) => [...files].sort(([a], [b]) => (a < b ? -1 : 1));
     expect(plain(applied(found, patch))).toEqual(plain(grown));
   });
@@ -58,6 +58,8 @@ describe('the patch that makes generated/ fresh', () => {
   it('is empty when nothing differs, and leaves alone what the compiler did not write', () => {
     const found = new Map<string, FoundFile>(before);
     found.set('notes.txt', { text: 'mine\n', mode: '0644' });
-    expect(gitPatch('generated', differences(before, found, writtenFiles(previous)), before, found)).toBe('');
+    expect(gitPatch('generated', compareWithCompiled(before, found, filesOfLastCompile(previous)), before, found)).toBe(
+      '',
+    );
   });
 });

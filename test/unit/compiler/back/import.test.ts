@@ -1,21 +1,21 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
-import { emit } from '#compiler/emit/emit.ts';
-import { type HostEnv, importEnvFiles } from '#compiler/import/import-env-files.ts';
-import { readEnv } from '#compiler/import/read-env.ts';
+import { emitCluster } from '#compiler/emit/emit.ts';
+import { type HostEnvFiles, importEnvFiles } from '#compiler/import/import-env-files.ts';
+import { parseEnvFile } from '#compiler/import/read-env.ts';
 import type { Cluster } from '#compiler/model/cluster.ts';
 import { be, cluster, fe, host } from './sample.ts';
 
 const app = (address: string, more = ''): string =>
   `KAFKA_HOST=127.0.0.1\nDEFAULT_REPLICATION_NUM=3\nMASTER_HOST=192.168.1.10\nLOCAL_HOST=${address}\n${more}`;
 
-const machine = (folder: string, appText: string, services: Record<string, string> = {}): HostEnv => ({
+const machine = (folder: string, appText: string, services: Record<string, string> = {}): HostEnvFiles => ({
   app: { file: `${folder}/app.env`, text: appText },
   services: Object.entries(services).map(([name, text]) => ({ file: `${folder}/starrocks-${name}.env`, text })),
 });
 
-const three = (...more: HostEnv[]): HostEnv[] => [
+const three = (...more: HostEnvFiles[]): HostEnvFiles[] => [
   machine('h1', app('192.168.1.10')),
   machine('h2', app('192.168.1.11')),
   ...(more.length === 0 ? [machine('h3', app('192.168.1.12'))] : more),
@@ -61,7 +61,7 @@ hosts:
 `);
   });
 
-  it.each<[what: string, hosts: HostEnv[], files: string[]]>([
+  it.each<[what: string, hosts: HostEnvFiles[], files: string[]]>([
     [
       'two founding hosts',
       three(machine('h3', app('192.168.1.12').replace('MASTER_HOST=192.168.1.10', 'MASTER_HOST=192.168.1.12'))),
@@ -188,7 +188,7 @@ hosts:
   it('reads env files as people write them', () => {
     const text =
       '\uFEFF# ports\r\n export A="1 # 2" # three\r\nB = \'x\'\r\nC=plain # why\nD=\nlower=1\nnot a line\nA=2\n';
-    expect(readEnv('f', text).values).toEqual({ A: '2', B: 'x', C: 'plain', D: '' });
+    expect(parseEnvFile('f', text).values).toEqual({ A: '2', B: 'x', C: 'plain', D: '' });
   });
 
   it('reads signs of web pages, word processors and input methods as what they look like', () => {
@@ -198,15 +198,15 @@ hosts:
       'BE_PORT=‘19060’',
       'CITY=“Köln – Süd”',
     ].join('\n');
-    expect(readEnv('f', text)).toMatchObject({
+    expect(parseEnvFile('f', text)).toMatchObject({
       values: { MASTER_HOST: '192.168.1.10', LOCAL_HOST: '192.168.1.10', BE_PORT: '19060', CITY: 'Köln – Süd' },
       unread: [],
     });
   });
 
   /** What `npm run import` reads of a compiled folder. */
-  const generated = (of: Cluster): HostEnv[] => {
-    const { files } = emit(of);
+  const generated = (of: Cluster): HostEnvFiles[] => {
+    const { files } = emitCluster(of);
     return of.hosts.map(({ address }) => {
       const text = (path: string) => files.get(`hosts/${address}/${path}`)?.text ?? '';
       const names = [...files.keys()].flatMap(
@@ -261,7 +261,7 @@ hosts:
             name: json?.cluster,
             hosts: json?.hosts.map(one => [one.address, one.fe?.role, one.be.map(({ ports }) => ports)]),
           });
-          expect(facts(again.clusterJson)).toEqual(facts(emit(of).clusterJson));
+          expect(facts(again.clusterJson)).toEqual(facts(emitCluster(of).clusterJson));
         },
       ),
       { numRuns: 60 },

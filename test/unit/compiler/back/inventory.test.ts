@@ -2,9 +2,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { readTopology } from '#compiler/import/import-topology.ts';
-import { Inventory } from '#compiler/import/inventory.ts';
-import { Ledger } from '#compiler/import/ledger.ts';
-import { Unclear } from '#compiler/import/server.ts';
+import { AnsibleInventory } from '#compiler/import/inventory.ts';
+import { ImportLedger } from '#compiler/import/ledger.ts';
+import { ImportError } from '#compiler/import/server.ts';
 
 /** Its `record.sh` writes the answers of `ansible-inventory --list`. */
 const FOLDER = join(import.meta.dirname, 'inventories');
@@ -40,8 +40,8 @@ function ofAnsible(groups: Listed, hostvars: Readonly<Record<string, object>>) {
 }
 
 function ofImport(name: string) {
-  const inventory = readTopology(textOf(name), new Ledger(), 'cluster.yaml');
-  if (!(inventory instanceof Inventory)) throw new Error(`${name} was taken for a topology of StarGo.`);
+  const inventory = readTopology(textOf(name), new ImportLedger(), 'cluster.yaml');
+  if (!(inventory instanceof AnsibleInventory)) throw new Error(`${name} was taken for a topology of StarGo.`);
   return Object.fromEntries(
     [...inventory.machines].map(([address, machine]) => {
       const groups = inventory.groupsOf(machine);
@@ -65,5 +65,5 @@ it.each(recorded.filter(({ answer }) => answer !== null))(
 );
 
 it.each(recorded.filter(({ answer }) => answer === null))('$name is refused, as by Ansible', ({ name }) => {
-  expect(() => ofImport(name)).toThrow(Unclear);
+  expect(() => ofImport(name)).toThrow(ImportError);
 });

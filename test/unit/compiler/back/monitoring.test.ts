@@ -2,9 +2,9 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import type { Cluster } from '#compiler/model/cluster.ts';
-import { monitoring } from '#compiler/monitoring/monitoring.ts';
-import { MONITORING } from '#compiler/monitoring/paths.ts';
-import { series } from '#compiler/monitoring/promql.ts';
+import { standaloneMonitoringFiles } from '#compiler/monitoring/monitoring.ts';
+import { MONITORING_PATHS } from '#compiler/monitoring/paths.ts';
+import { seriesSelector } from '#compiler/monitoring/promql.ts';
 import { be, cluster, fe, host, randomCluster } from './sample.ts';
 
 interface Rule {
@@ -33,8 +33,9 @@ interface Stat {
   };
 }
 
-type File = keyof typeof MONITORING;
-const textOf = (file: File, of: Cluster = cluster()): string => monitoring(of).get(MONITORING[file]) ?? '';
+type File = keyof typeof MONITORING_PATHS;
+const textOf = (file: File, of: Cluster = cluster()): string =>
+  standaloneMonitoringFiles(of).get(MONITORING_PATHS[file]) ?? '';
 const rulesOf = (of?: Cluster): Rule[] => parse(textOf('alerts', of)).groups[0].rules;
 const alertsOf = (of?: Cluster): Rule[] => rulesOf(of).filter(({ alert }) => alert !== undefined);
 const panelsOf = (file: 'overview' | 'nodes'): Panel[] => JSON.parse(textOf(file)).panels;
@@ -97,7 +98,9 @@ describe('monitoring/targets.yml', () => {
 
 describe('text in PromQL', () => {
   it('ends no string, and is no variable of Grafana', () => {
-    expect(series('up', { host: 'a"} or vector(1) #\\\n$x' })).toBe('up{host="a\\"} or vector(1) #\\\\\\n\\x24x"}');
+    expect(seriesSelector('up', { host: 'a"} or vector(1) #\\\n$x' })).toBe(
+      'up{host="a\\"} or vector(1) #\\\\\\n\\x24x"}',
+    );
   });
 
   it('keeps the rules in one piece', () => {

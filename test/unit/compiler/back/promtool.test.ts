@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import { alertRules } from '#compiler/monitoring/alert-rules.ts';
-import { monitoring } from '#compiler/monitoring/monitoring.ts';
-import { MONITORING } from '#compiler/monitoring/paths.ts';
+import { standaloneMonitoringFiles } from '#compiler/monitoring/monitoring.ts';
+import { MONITORING_PATHS } from '#compiler/monitoring/paths.ts';
 import { cluster } from './sample.ts';
 import { scratch } from './scratch.ts';
 
@@ -310,7 +310,8 @@ const shown: readonly Shown[] = [
 
 function testOfPanel({ panel, input, finds, host }: Shown): object {
   const { panels } = JSON.parse(
-    monitoring(cluster()).get(host === undefined ? MONITORING.overview : MONITORING.nodes) ?? '',
+    standaloneMonitoringFiles(cluster()).get(host === undefined ? MONITORING_PATHS.overview : MONITORING_PATHS.nodes) ??
+      '',
   );
   const { targets } = panels.find(({ title }: { readonly title: string }) => title === panel);
   return {
@@ -331,16 +332,16 @@ it('promtool is there where the lab is required', () => {
 });
 
 describe.skipIf(!there)('promtool', () => {
-  for (const [path, text] of monitoring(cluster())) save(path, text);
+  for (const [path, text] of standaloneMonitoringFiles(cluster())) save(path, text);
 
   it('accepts the configuration and the rules', () => {
-    const checked = promtool('check', 'config', join(root, MONITORING.config));
+    const checked = promtool('check', 'config', join(root, MONITORING_PATHS.config));
     expect(checked).toMatchObject({ status: 0, stderr: '' });
-    expect(promtool('check', 'rules', join(root, MONITORING.alerts))).toMatchObject({ status: 0, stderr: '' });
+    expect(promtool('check', 'rules', join(root, MONITORING_PATHS.alerts))).toMatchObject({ status: 0, stderr: '' });
   });
 
   function passes(test: object): void {
-    const file = save('test.yml', stringify({ rule_files: [join(root, MONITORING.alerts)], tests: [test] }));
+    const file = save('test.yml', stringify({ rule_files: [join(root, MONITORING_PATHS.alerts)], tests: [test] }));
     expect(promtool('test', 'rules', file)).toMatchObject({ status: 0, stderr: '' });
   }
 

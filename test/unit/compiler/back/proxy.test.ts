@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
-import { emit } from '#compiler/emit/emit.ts';
-import { readme } from '#compiler/emit/readme.ts';
+import { emitCluster } from '#compiler/emit/emit.ts';
+import { renderReadme } from '#compiler/emit/readme.ts';
 import type { ClientProxy, Cluster } from '#compiler/model/cluster.ts';
 import { cluster, host, withHost } from './sample.ts';
 import { scratch } from './scratch.ts';
@@ -15,16 +15,16 @@ const proxy: ClientProxy = { address: null, port: 3306, http_port: 8080, hosts: 
 const proxied = (more: Partial<ClientProxy> = {}, of: Cluster = cluster()): Cluster =>
   withHost(of, AT, () => ({ proxy: { ...proxy, ...more } }));
 
-const textOf = (of: Cluster, path: string): string => emit(of).files.get(`hosts/${AT}/${path}`)?.text ?? '';
+const textOf = (of: Cluster, path: string): string => emitCluster(of).files.get(`hosts/${AT}/${path}`)?.text ?? '';
 
 const digests = (of: Cluster) => {
-  const [first] = emit(of).clusterJson.hosts;
+  const [first] = emitCluster(of).clusterJson.hosts;
   return { nodes: [first?.fe?.digest, first?.be[0]?.digest], proxy: first?.tools?.[0]?.digest };
 };
 
 describe('the proxy of clients', () => {
   it('is a container beside FE and BE, which go on as they are', () => {
-    const { files, clusterJson } = emit(proxied());
+    const { files, clusterJson } = emitCluster(proxied());
     expect(clusterJson.hosts[0]?.tools).toEqual([
       {
         kind: 'haproxy',
@@ -43,22 +43,22 @@ describe('the proxy of clients', () => {
   });
 
   it('is in the page for people', () => {
-    expect(readme(proxied())).toContain('`192.168.1.10:3306` or `192.168.1.11:3306` (MySQL)');
-    expect(readme(proxied())).toContain('["HAProxy"]');
-    expect(readme(proxied())).toMatch(/curl -u root: .* http:\/\/192.168.1.10:8080\/api\/DATABASE/);
-    expect(readme(proxied())).toContain('| 192.168.1.10 | BE machines | 8040 |');
+    expect(renderReadme(proxied())).toContain('`192.168.1.10:3306` or `192.168.1.11:3306` (MySQL)');
+    expect(renderReadme(proxied())).toContain('["HAProxy"]');
+    expect(renderReadme(proxied())).toMatch(/curl -u root: .* http:\/\/192.168.1.10:8080\/api\/DATABASE/);
+    expect(renderReadme(proxied())).toContain('| 192.168.1.10 | BE machines | 8040 |');
   });
 
   it('changes no file of other machines', () => {
-    const before = emit(cluster()).files;
-    const others = [...emit(proxied()).files].filter(([path]) => /^hosts\/(?!192\.168\.1\.10)/.test(path));
+    const before = emitCluster(cluster()).files;
+    const others = [...emitCluster(proxied()).files].filter(([path]) => /^hosts\/(?!192\.168\.1\.10)/.test(path));
     expect(others.filter(([path, { text }]) => text !== before.get(path)?.text)).toEqual([]);
   });
 
   it('listens everywhere on a machine with a name, for which that machine may find a loopback address', () => {
     const [first, ...rest] = proxied().hosts;
     const named = cluster({ hosts: [{ ...(first ?? host('')), address: 'db-1' }, ...rest] });
-    const { text } = emit(named).files.get('hosts/db-1/conf/haproxy/haproxy.cfg') ?? { text: '' };
+    const { text } = emitCluster(named).files.get('hosts/db-1/conf/haproxy/haproxy.cfg') ?? { text: '' };
     expect(text).toContain('frontend mysql_clients\n  bind :3306\n');
   });
 
@@ -104,7 +104,7 @@ describe('the proxy of clients', () => {
   });
 
   const isThere = spawnSync('haproxy', ['-v']).status === 0 || process.env['LAB'] === 'required';
-  const { root } = scratch(emit(proxied()).files);
+  const { root } = scratch(emitCluster(proxied()).files);
   it.skipIf(!isThere)('has a configuration that HAProxy accepts', () => {
     const folder = join(root, 'hosts', AT, 'conf/haproxy');
     const env = { ...process.env, CONFIG: folder };
@@ -117,12 +117,12 @@ describe('the proxy of clients', () => {
 describe('the address that moves', () => {
   const address = '192.168.1.100';
   const moving = proxied({ address });
-  const keepalivedOf = (of: Cluster) => emit(of).clusterJson.hosts[0]?.tools?.[1];
+  const keepalivedOf = (of: Cluster) => emitCluster(of).clusterJson.hosts[0]?.tools?.[1];
 
   it('has a container of its own, and restarts neither a node nor HAProxy', () => {
     expect(keepalivedOf(moving)).toMatchObject({ name: 'starrocks-keepalived', moving_address: address, port: 3306 });
     expect(digests(moving)).toEqual(digests(proxied()));
-    expect(readClusterJson(emit(moving).files.get('cluster.json')?.text ?? '').problems).toBeUndefined();
+    expect(readClusterJson(emitCluster(moving).files.get('cluster.json')?.text ?? '').problems).toBeUndefined();
     expect(parse(textOf(moving, 'docker-compose.yml')).services['starrocks-keepalived']).toMatchObject({
       cap_drop: ['ALL'],
       cap_add: ['DAC_OVERRIDE', 'NET_ADMIN', 'NET_RAW'],
@@ -130,7 +130,7 @@ describe('the address that moves', () => {
   });
 
   it('keeps the digests that 0.3.0 gave to HAProxy and keepalived, so that an update ends no connection', () => {
-    expect(emit(moving).clusterJson.hosts[0]?.tools?.map(({ digest }) => digest)).toEqual([
+    expect(emitCluster(moving).clusterJson.hosts[0]?.tools?.map(({ digest }) => digest)).toEqual([
       'acd5b6a90d5d2beb0eda63d25cbc816c6270cb62524e4afc2682b43b98a10ffd',
       '604c91f5873e0eb1f0e54f86154d12659faf94e5fa8e932d8d3a6b5272d77522',
     ]);
@@ -154,7 +154,7 @@ describe('the address that moves', () => {
   });
 
   it('is where the page for people sends all clients, and the page names its protocol', () => {
-    const page = readme(moving);
+    const page = renderReadme(moving);
     for (const way of [`mysql -h ${address} -P 3306`, `jdbc:mysql://${address}:3306/`, `http://${address}:8080/api/`])
       expect(page).toContain(way);
     expect(page).toContain('IP protocol 112 (VRRP), which has no ports, pass between 192.168.1.10 and 192.168.1.11');

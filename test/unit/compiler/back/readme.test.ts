@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { code, markdown, mermaid } from '#compiler/emit/escape.ts';
-import { readme } from '#compiler/emit/readme.ts';
+import { escapeMarkdownText, escapeMermaidLabel, markdownCodeSpan } from '#compiler/emit/escape.ts';
+import { renderReadme } from '#compiler/emit/readme.ts';
 import { be, cluster, fe, host, randomCluster, withHost } from './sample.ts';
 
 const section = (text: string, title: string): string => text.split(`\n## ${title}\n`)[1]?.split('\n## ')[0] ?? '';
@@ -22,7 +22,7 @@ const tableOf = (text: string): string[][] =>
 describe('generated/README.md', () => {
   it('draws the machines with their services', () => {
     const two = withHost(cluster(), '192.168.1.12', () => ({ fe: fe({ role: 'observer' }), be: [be(0), be(1)] }));
-    const drawing = /```mermaid\n([\s\S]*?)```/.exec(readme(two))?.[1];
+    const drawing = /```mermaid\n([\s\S]*?)```/.exec(renderReadme(two))?.[1];
     expect(drawing?.split('\n')).toEqual([
       'flowchart LR',
       '  clients(["clients"])',
@@ -48,7 +48,7 @@ describe('generated/README.md', () => {
 
   it('draws a dozen machines and counts the rest', () => {
     const many = cluster({ hosts: Array.from({ length: 30 }, (_, index) => host(`10.0.0.${index + 1}`)) });
-    const text = readme(many);
+    const text = renderReadme(many);
     expect(text.match(/subgraph /g)).toHaveLength(12);
     expect(text).toContain('more["and 18 more"]');
     expect(section(text, 'Ports to open')).toContain('10.0.0.5, and 25 more');
@@ -60,7 +60,7 @@ describe('generated/README.md', () => {
       labels: { location: 'rack:r_1' },
       maintenance: true,
     }));
-    expect(tableOf(section(readme(two), 'Machines')).slice(0, 5)).toEqual([
+    expect(tableOf(section(renderReadme(two), 'Machines')).slice(0, 5)).toEqual([
       ['192.168.1.10', '', 'starrocks-fe', 'follower, founds', '', '', '', '', ''],
       ['192.168.1.10', '', 'starrocks-be', 'BE', '9060', '8040', '9050', '8060', '9070'],
       ['192.168.1.11 (in maintenance)', 'rack:r\\_1', 'starrocks-fe', 'follower', '', '', '', '', ''],
@@ -70,17 +70,17 @@ describe('generated/README.md', () => {
   });
 
   it('says how to connect', () => {
-    const text = section(readme(cluster()), 'Connect');
+    const text = section(renderReadme(cluster()), 'Connect');
     expect(text).toContain('\n    mysql -h 192.168.1.10 -P 9030 -u root\n');
     expect(text).toContain('\n    jdbc:mysql:loadbalance://192.168.1.10:9030,192.168.1.11:9030,192.168.1.12:9030/\n');
     expect(text).toContain('-T FILE http://192.168.1.10:8030/api/DATABASE/TABLE/_stream_load\n');
-    expect(section(readme(cluster({ password_env: 'SR_PASSWORD' })), 'Connect')).toContain('-u root -p\n');
+    expect(section(renderReadme(cluster({ password_env: 'SR_PASSWORD' })), 'Connect')).toContain('-u root -p\n');
   });
 
   it('names the ports that only a conf file opens', () => {
     const flight = { arrow_flight_port: 9408 };
     const of = cluster({ hosts: [host('192.168.1.10', { fe: fe({ conf_ports: flight }), be: [be(0), be(1)] })] });
-    expect(tableOf(section(readme(of), 'Ports to open'))[2]).toEqual([
+    expect(tableOf(section(renderReadme(of), 'Ports to open'))[2]).toEqual([
       'clients',
       'FE machines',
       '9408 (arrow\\_flight\\_port)',
@@ -92,7 +92,7 @@ describe('generated/README.md', () => {
       hosts: [host('192.168.1.10', { be: [] }), host('192.168.1.11', { fe: null, be: [be(0), be(1)] })],
     });
     const [fes, bes] = ['FE machines', 'BE machines'];
-    const text = section(readme(apart), 'Ports to open');
+    const text = section(renderReadme(apart), 'Ports to open');
     expect(text).toContain('FE machines: 192.168.1.10. BE machines: 192.168.1.11.\n');
     expect(tableOf(text)).toEqual([
       ['clients', fes, '9030 (MySQL), 8030 (HTTP)'],
@@ -108,7 +108,7 @@ describe('generated/README.md', () => {
   });
 
   it('says what must never be done by hand', () => {
-    const text = section(readme(cluster()), 'By hand');
+    const text = section(renderReadme(cluster()), 'By hand');
     expect(text).toContain('Never start a reinstalled `192.168.1.10`');
     expect(text.match(/^- Never /gm)).toHaveLength(6);
     expect(text).toContain('to `/opt/starrocks-ha` on its machine');
@@ -118,7 +118,7 @@ describe('generated/README.md', () => {
     fc.assert(
       fc.property(randomCluster, of => {
         const services = of.hosts.reduce((sum, one) => sum + (one.fe === null ? 0 : 1) + one.be.length, 0);
-        const [machines, ports] = section(readme(of), 'Machines').split('All FEs have the same ports');
+        const [machines, ports] = section(renderReadme(of), 'Machines').split('All FEs have the same ports');
         expect(tableOf(machines ?? '').map(row => row.length)).toEqual(Array(services).fill(9));
         expect(tableOf(ports ?? '')).toEqual([['8030', '9020', '9030', '9010']]);
       }),
@@ -129,20 +129,20 @@ describe('generated/README.md', () => {
 
 describe('text that was written by a person', () => {
   it('cannot become markup, a link, a cell or a heading', () => {
-    expect(markdown('a|b <img src=x> [l](u) `c` *d* _e_\n# f & g')).toBe(
+    expect(escapeMarkdownText('a|b <img src=x> [l](u) `c` *d* _e_\n# f & g')).toBe(
       'a\\|b &lt;img src=x\\> \\[l\\]\\(u\\) \\`c\\` \\*d\\* \\_e\\_ \\# f &amp; g',
     );
   });
 
   it('cannot end a code span', () => {
-    expect(code('/opt/a')).toBe('`/opt/a`');
-    expect(code('a ` b `` c')).toBe('``` a ` b `` c ```');
-    expect(code('a\n\n# b')).toBe('`a # b`');
+    expect(markdownCodeSpan('/opt/a')).toBe('`/opt/a`');
+    expect(markdownCodeSpan('a ` b `` c')).toBe('``` a ` b `` c ```');
+    expect(markdownCodeSpan('a\n\n# b')).toBe('`a # b`');
   });
 
   it('cannot end a label of the drawing', () => {
-    expect(mermaid('192.168.1.10')).toBe('192.168.1.10');
-    expect(mermaid('a"] --> b')).toBe('a#34;#93; --#62; b');
-    expect(mermaid('a\nclick h0')).toBe('a#10;click h0');
+    expect(escapeMermaidLabel('192.168.1.10')).toBe('192.168.1.10');
+    expect(escapeMermaidLabel('a"] --> b')).toBe('a#34;#93; --#62; b');
+    expect(escapeMermaidLabel('a\nclick h0')).toBe('a#10;click h0');
   });
 });

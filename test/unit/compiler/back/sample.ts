@@ -1,7 +1,7 @@
 /** Clusters as the rules let them through: small hand-made ones, and random ones. */
 import fc from 'fast-check';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import type { Be, Cluster, Fe, Host, Monitoring } from '#compiler/model/cluster.ts';
+import type { Be, Cluster, Fe, Host, MonitoringSettings } from '#compiler/model/cluster.ts';
 import { three as threeHosts } from '../front/diagnose.ts';
 import { clusterOf } from '../front/reading.ts';
 
@@ -37,7 +37,7 @@ export const host = (address: string, more: Partial<Host> = {}): Host => ({
 });
 
 /** What a host runs with `monitoring` and no other key. */
-export const monitoring = (more: Partial<Monitoring> = {}): Monitoring => ({
+export const monitoring = (more: Partial<MonitoringSettings> = {}): MonitoringSettings => ({
   ports: { prometheus: 9090, alertmanager: 9093, grafana: 3000 },
   retention: '15d',
   alertmanager_files: [],

@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import { compile } from '#compiler/compile.ts';
-import { keysWithValues } from '#compiler/import/mapping.ts';
-import { shortHosts } from '#compiler/import/short-hosts.ts';
+import { withoutEmptyValues } from '#compiler/import/mapping.ts';
+import { factorOutDefaults } from '#compiler/import/short-hosts.ts';
 
 /** Mostly the first value, so that machines often share it. */
 const mostly = (usual: unknown, other: unknown) => fc.constantFrom(usual, usual, usual, usual, other, undefined);
@@ -31,7 +31,7 @@ const further = fc
 
 function hostsOf(keys: object) {
   const head = { cluster: 'c', starrocks: { version: '4.1.8' }, master_host: '10.0.0.1', default_replication_num: 1 };
-  const text = stringify(keysWithValues({ ...head, ...keys }), { aliasDuplicateObjects: false });
+  const text = stringify(withoutEmptyValues({ ...head, ...keys }), { aliasDuplicateObjects: false });
   const { clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
   expect(diagnostics.filter(({ severity }) => severity === 'error')).toEqual([]);
   // They have the digest of each of their files.
@@ -41,8 +41,10 @@ function hostsOf(keys: object) {
 it('short entries with defaults describe the same machines as whole ones', () => {
   fc.assert(
     fc.property(first, fc.array(further, { maxLength: 3 }), (founder, others) => {
-      const hosts = [founder, ...others].map((keys, at) => keysWithValues({ address: `10.0.0.${at + 1}`, ...keys }));
-      expect(hostsOf(shortHosts(hosts))).toEqual(hostsOf({ hosts }));
+      const hosts = [founder, ...others].map((keys, at) =>
+        withoutEmptyValues({ address: `10.0.0.${at + 1}`, ...keys }),
+      );
+      expect(hostsOf(factorOutDefaults(hosts))).toEqual(hostsOf({ hosts }));
     }),
     { numRuns: 50 },
   );

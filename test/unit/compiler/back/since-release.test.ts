@@ -1,6 +1,6 @@
 import { diffLines } from 'diff';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { type Compiled, compile } from '#compiler/compile.ts';
+import { type CompileResult, compile } from '#compiler/compile.ts';
 import { compilerOf, hasCommit } from './released-compiler.ts';
 import { digestsOf } from './sample.ts';
 
@@ -76,7 +76,7 @@ beforeAll(async () => {
   withoutRestart = await compilerOf(WITHOUT_RESTART);
 });
 
-const filesOf = ({ files, diagnostics }: Compiled): ReadonlyMap<string, { readonly text: string }> => {
+const filesOf = ({ files, diagnostics }: CompileResult): ReadonlyMap<string, { readonly text: string }> => {
   if (files === null) throw new Error(JSON.stringify(diagnostics));
   return files;
 };
@@ -152,13 +152,13 @@ hosts: [10.0.0.1, 10.0.0.2, 10.0.0.3]`,
 
 const RELEASES = ['3.3.18', '3.4.10', '3.5.20', '4.0.16', '4.1.8', '4.2.0'];
 
-const digests = (compiled: Compiled): Record<string, string> => {
+const digests = (compiled: CompileResult): Record<string, string> => {
   if (compiled.clusterJson === null) throw new Error(JSON.stringify(compiled.diagnostics));
   return digestsOf(compiled.clusterJson);
 };
 
 /** The first compile of this release in a repository that another one has compiled. */
-const afterUpdate = (before: Compiled, text: string): Compiled =>
+const afterUpdate = (before: CompileResult, text: string): CompileResult =>
   compile({ file: 'cluster.yaml', text, previous: filesOf(before).get('cluster.json')?.text ?? null });
 
 describe.skipIf(!there)('an update from 0.2.0 restarts nothing', () => {
@@ -204,9 +204,9 @@ hosts:
 });
 
 describe.skipIf(!there)('a setting that 0.1.0 accepted', () => {
-  const compiled = (by: typeof compile, line: string): Compiled =>
+  const compiled = (by: typeof compile, line: string): CompileResult =>
     by({ file: 'cluster.yaml', text: `${CLUSTERS['with defaults']}defaults: { ${line} }\n`, previous: null });
-  const errors = ({ diagnostics }: Compiled) => diagnostics.filter(({ severity }) => severity === 'error');
+  const errors = ({ diagnostics }: CompileResult) => diagnostics.filter(({ severity }) => severity === 'error');
 
   it.each([
     'be_conf: { spill_local_storage_dir: /opt/starrocks/be/storage/spill }',

@@ -1,10 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { emit } from '#compiler/emit/emit.ts';
-import { type Difference, differences, type FoundFile, writtenFiles } from '#compiler/stale/difference.ts';
-import { renderStale, renderWritten } from '#compiler/stale/render.ts';
+import { emitCluster } from '#compiler/emit/emit.ts';
+import {
+  compareWithCompiled,
+  type FileDifference,
+  type FoundFile,
+  filesOfLastCompile,
+} from '#compiler/stale/difference.ts';
+import { renderStaleFiles, renderWrittenFiles } from '#compiler/stale/render.ts';
 import { be, cluster, withHost } from './sample.ts';
 
-const before = emit(cluster()).files;
+const before = emitCluster(cluster()).files;
 const previous = before.get('cluster.json')?.text ?? '';
 const appEnv = 'hosts/192.168.1.10/app.env';
 
@@ -13,10 +18,10 @@ function touched(
   change: (found: Map<string, FoundFile>) => void,
   compiled = before,
   json: string | null = previous,
-): Difference[] {
+): FileDifference[] {
   const found = new Map<string, FoundFile>(before);
   change(found);
-  return differences(compiled, found, writtenFiles(json));
+  return compareWithCompiled(compiled, found, filesOfLastCompile(json));
 }
 
 const file = (text: string | null): FoundFile => ({ text, mode: '0644' });
@@ -28,7 +33,9 @@ describe('generated/ beside what it should be', () => {
 
   it('tells an edit by hand from a change of the cluster file', () => {
     expect(touched(found => found.set(appEnv, file('KAFKA_HOST=evil\n')))).toEqual([{ path: appEnv, kind: 'edited' }]);
-    const slower = emit(withHost(cluster(), '192.168.1.10', () => ({ be: [be(0, { mem_limit: '50G' })] }))).files;
+    const slower = emitCluster(
+      withHost(cluster(), '192.168.1.10', () => ({ be: [be(0, { mem_limit: '50G' })] })),
+    ).files;
     expect(touched(() => {}, slower)).toEqual([
       { path: 'cluster.json', kind: 'outdated' },
       { path: 'digests.txt', kind: 'outdated' },
@@ -47,7 +54,7 @@ describe('generated/ beside what it should be', () => {
   });
 
   it('tells what an earlier compile wrote from what somebody put there', () => {
-    const fewer = emit(cluster({ hosts: cluster().hosts.slice(0, 2) })).files;
+    const fewer = emitCluster(cluster({ hosts: cluster().hosts.slice(0, 2) })).files;
     const found = touched(found => found.set('hosts/192.168.1.12/notes.txt', file(null)), fewer);
     expect(found.filter(({ kind }) => kind === 'dropped')).toHaveLength(10);
     expect(found.filter(({ kind }) => kind === 'foreign')).toEqual([
@@ -74,9 +81,9 @@ describe('generated/ beside what it should be', () => {
   it('takes nothing for its own when cluster.json does not say so', () => {
     const always = [...before.keys()].filter(path => !path.startsWith('hosts/'));
     expect(always).toHaveLength(8);
-    expect([...writtenFiles('{"hosts":[{"address":1,"files":"all"},null]}').keys()]).toEqual(always);
-    expect([...writtenFiles('no JSON').keys()]).toEqual(always);
-    expect([...writtenFiles(null).keys()]).toEqual([]);
+    expect([...filesOfLastCompile('{"hosts":[{"address":1,"files":"all"},null]}').keys()]).toEqual(always);
+    expect([...filesOfLastCompile('no JSON').keys()]).toEqual(always);
+    expect([...filesOfLastCompile(null).keys()]).toEqual([]);
   });
 });
 
@@ -86,28 +93,39 @@ describe('what --check says', () => {
   it('shows a unified diff from what is there to what is compiled, and the way back', () => {
     const text = before.get(appEnv)?.text ?? '';
     const found = new Map<string, FoundFile>(before).set(appEnv, file(text.replace('127.0.0.1', '10.0.0.9')));
-    const stale = differences(before, found, writtenFiles(previous));
-    expect(renderStale(stale, before, found, names)).toMatchSnapshot();
+    const stale = compareWithCompiled(before, found, filesOfLastCompile(previous));
+    expect(renderStaleFiles(stale, before, found, names)).toMatchSnapshot();
   });
 
   it('shows what an edited file holds without letting it move the cursor', () => {
     const found = new Map<string, FoundFile>(before).set(appEnv, file('\u001b[2JX=1\n'));
-    const text = renderStale(differences(before, found, writtenFiles(previous)), before, found, names);
+    const text = renderStaleFiles(
+      compareWithCompiled(before, found, filesOfLastCompile(previous)),
+      before,
+      found,
+      names,
+    );
     expect(text).toContain('\n-\ufffd[2JX=1\n');
     expect(text).not.toContain('\u001b');
   });
 
   it('names a file that nobody compiled without showing it', () => {
     const found = new Map<string, FoundFile>(before).set('notes.txt', file(null));
-    const text = renderStale(differences(before, found, writtenFiles(previous)), before, found, names);
+    const text = renderStaleFiles(
+      compareWithCompiled(before, found, filesOfLastCompile(previous)),
+      before,
+      found,
+      names,
+    );
     expect(text).toMatchSnapshot();
   });
 });
 
 describe('what a compile says', () => {
   it('has one line for a new or a dropped machine, and one for each changed file', () => {
-    const of = (kind: Difference['kind'], ...paths: string[]): Difference[] => paths.map(path => ({ path, kind }));
-    const text = renderWritten(
+    const of = (kind: FileDifference['kind'], ...paths: string[]): FileDifference[] =>
+      paths.map(path => ({ path, kind }));
+    const text = renderWrittenFiles(
       [
         ...of('outdated', 'README.md', 'hosts/10.0.0.1/.env'),
         ...of('missing', 'hosts/10.0.0.2/.env', 'hosts/10.0.0.2/app.env'),
@@ -123,9 +141,9 @@ describe('what a compile says', () => {
   it('ends after twenty lines', () => {
     const many = Array.from(
       { length: 50 },
-      (_, index): Difference => ({ path: `hosts/10.0.0.${index}/.env`, kind: 'outdated' }),
+      (_, index): FileDifference => ({ path: `hosts/10.0.0.${index}/.env`, kind: 'outdated' }),
     );
-    expect(renderWritten(many, 'generated').split('\n').slice(-3)).toEqual([
+    expect(renderWrittenFiles(many, 'generated').split('\n').slice(-3)).toEqual([
       '  ~ hosts/10.0.0.19/.env',
       '  and 30 more',
       '',

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { standsFor } from '#compiler/emit/kept-digests.ts';
-import { Shared } from '#compiler/emit/shared.ts';
-import { textsInFolder } from '#compiler/emit/texts-in-folder.ts';
-import { servicesOf } from '#deploy/world/place.ts';
+import { digestMatchesTexts } from '#compiler/emit/kept-digests.ts';
+import { RenderCache } from '#compiler/emit/shared.ts';
+import { serviceTextsInFolder } from '#compiler/emit/texts-in-folder.ts';
+import { nodeServicesOf } from '#deploy/world/place.ts';
 import { side } from '../../review/sides.ts';
 
 const yaml = `cluster: analytics
@@ -21,9 +21,9 @@ hosts:
 it('finds in the folder of a machine what the compiler has counted for the digest of each service', () => {
   const { json, files } = side(yaml);
   const all = json.hosts.flatMap(host =>
-    servicesOf(host).map(({ name, digest }) => {
+    nodeServicesOf(host).map(({ name, digest }) => {
       const texts = new Map(host.files.map(({ path }) => [path, files.get(`hosts/${host.address}/${path}`) ?? '']));
-      return standsFor(digest, textsInFolder(host, name, texts, new Shared()), json.version, []);
+      return digestMatchesTexts(digest, serviceTextsInFolder(host, name, texts, new RenderCache()), json.version, []);
     }),
   );
   expect(all).toEqual([true, true, true, true, true, true]);

@@ -3,16 +3,16 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
-import { emit } from '#compiler/emit/emit.ts';
-import { readme } from '#compiler/emit/readme.ts';
-import type { Cluster, Monitoring } from '#compiler/model/cluster.ts';
+import { emitCluster } from '#compiler/emit/emit.ts';
+import { renderReadme } from '#compiler/emit/readme.ts';
+import type { Cluster, MonitoringSettings } from '#compiler/model/cluster.ts';
 import { cluster, host, monitoring, withHost } from './sample.ts';
 import { scratch } from './scratch.ts';
 
 const WATCHER = '192.168.1.20';
 
 /** Three machines with StarRocks, and one that watches them. */
-const watched = (more: Partial<Monitoring> = {}, of: Cluster = cluster()): Cluster => ({
+const watched = (more: Partial<MonitoringSettings> = {}, of: Cluster = cluster()): Cluster => ({
   ...of,
   hosts: [...of.hosts, host(WATCHER, { fe: null, be: [], monitoring: monitoring(more) })],
 });
@@ -23,7 +23,7 @@ const file = (text: string) => ({
   text,
 });
 
-const textOf = (of: Cluster, path: string): string => emit(of).files.get(`hosts/${WATCHER}/${path}`)?.text ?? '';
+const textOf = (of: Cluster, path: string): string => emitCluster(of).files.get(`hosts/${WATCHER}/${path}`)?.text ?? '';
 
 const servicesOf = (
   of: Cluster,
@@ -32,13 +32,13 @@ const servicesOf = (
 
 /** The tools that an edit restarts. */
 function restarted(before: Cluster, after: Cluster): string[] {
-  const [old, now] = [before, after].map(of => emit(of).clusterJson.hosts.flatMap(({ tools = [] }) => tools));
+  const [old, now] = [before, after].map(of => emitCluster(of).clusterJson.hosts.flatMap(({ tools = [] }) => tools));
   return (now ?? []).filter(({ digest }, index) => digest !== old?.[index]?.digest).map(({ kind }) => kind);
 }
 
 describe('the host that watches the cluster', () => {
   it('has three containers, and cluster.json names them', () => {
-    const { files, clusterJson } = emit(watched());
+    const { files, clusterJson } = emitCluster(watched());
     const env = textOf(watched(), '.env');
     const { tools = [] } = clusterJson.hosts[3] ?? {};
     expect(tools.map(({ name, image, port, data }) => [name, image, port, data])).toEqual([
@@ -52,14 +52,14 @@ describe('the host that watches the cluster', () => {
   });
 
   it('changes no file of the others', () => {
-    const before = emit(cluster()).files;
-    const others = [...emit(watched()).files].filter(([path]) => /^hosts\/(?!192\.168\.1\.20)/.test(path));
+    const before = emitCluster(cluster()).files;
+    const others = [...emitCluster(watched()).files].filter(([path]) => /^hosts\/(?!192\.168\.1\.20)/.test(path));
     expect(others.filter(([path, { text }]) => text !== before.get(path)?.text)).toEqual([]);
   });
 
   it('restarts no FE and no BE that it carries already', () => {
     const [before, after] = [null, monitoring()].map(own => {
-      const { clusterJson } = emit(withHost(cluster(), '192.168.1.10', () => ({ monitoring: own })));
+      const { clusterJson } = emitCluster(withHost(cluster(), '192.168.1.10', () => ({ monitoring: own })));
       return clusterJson.hosts.flatMap(({ fe, be }) => [fe?.digest, ...be.map(({ digest }) => digest)]);
     });
     expect(after).toEqual(before);
@@ -72,7 +72,7 @@ describe('the host that watches the cluster', () => {
     });
     expect(textOf(watched({}, grown), 'conf/prometheus/targets.yml')).toContain('"192.168.1.13:8030"');
     expect(restarted(watched(), watched({}, grown))).toEqual([]);
-    const read = emit(watched()).clusterJson.hosts[3]?.files.filter(({ service }) => service === null);
+    const read = emitCluster(watched()).clusterJson.hosts[3]?.files.filter(({ service }) => service === null);
     expect(read?.map(({ path }) => path).filter(path => path.startsWith('conf/'))).toEqual([
       'conf/grafana/dashboards/nodes.json',
       'conf/grafana/dashboards/overview.json',
@@ -118,11 +118,13 @@ describe('the host that watches the cluster', () => {
 
   it('is in the page for people, which says so while nobody gets the alerts', () => {
     const unsent = 'Nobody gets the alerts yet';
-    expect(readme(watched())).toContain('Grafana at <http://192.168.1.20:3000> shows whether the cluster is well.');
-    expect(readme(watched())).toContain('["Prometheus, Alertmanager, Grafana"]');
-    expect(readme(watched())).toContain(unsent);
-    expect(readme(watched({ alertmanager_files: [file('route: {}\n')] }))).not.toContain(unsent);
-    expect(readme(cluster())).not.toContain('Alertmanager');
+    expect(renderReadme(watched())).toContain(
+      'Grafana at <http://192.168.1.20:3000> shows whether the cluster is well.',
+    );
+    expect(renderReadme(watched())).toContain('["Prometheus, Alertmanager, Grafana"]');
+    expect(renderReadme(watched())).toContain(unsent);
+    expect(renderReadme(watched({ alertmanager_files: [file('route: {}\n')] }))).not.toContain(unsent);
+    expect(renderReadme(cluster())).not.toContain('Alertmanager');
   });
 });
 
@@ -133,7 +135,7 @@ const checkers = [
 ] as const;
 
 describe('the compiled files', () => {
-  const { root } = scratch(emit(watched()).files);
+  const { root } = scratch(emitCluster(watched()).files);
 
   for (const [path, program, ...args] of checkers) {
     const there = spawnSync(program, ['--version']).status === 0 || process.env['LAB'] === 'required';

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { inCleanForm } from '#compiler/forms/format.ts';
-import { toldForms } from '#compiler/forms/told.ts';
-import { nameCharacter } from '#compiler/source/character-name.ts';
+import { formatUnchecked } from '#compiler/forms/format.ts';
+import { summarizeNormalized } from '#compiler/forms/told.ts';
+import { describeCharacter } from '#compiler/source/character-name.ts';
 import { diagnose, three, withLine } from './diagnose.ts';
 import { read } from './reading.ts';
 
@@ -58,7 +58,7 @@ describe('a character that only looks right', () => {
   ];
 
   it.each(named)('%j is %s', (character, name, meant) => {
-    expect(nameCharacter(character)).toEqual({ name, meant });
+    expect(describeCharacter(character)).toEqual({ name, meant });
   });
 
   it('is named at its place where nobody can say what is meant', () => {
@@ -143,7 +143,7 @@ describe('a character between the tokens that only looks right', () => {
         }
         const text = letters.join('').replaceAll(/^[^\S\n]+/gm, asWide);
         expect(read(text).cluster).toEqual(cluster);
-        const written = inCleanForm(text);
+        const written = formatUnchecked(text);
         expect(read(written)).toMatchObject({ cluster, taken: [] });
         expect(written.slice(written.indexOf('a.txt'))).toBe(clean.slice(until));
       }),
@@ -164,9 +164,11 @@ describe('a character between the tokens that only looks right', () => {
 
   it('is told by its name, at its place', () => {
     const text = three.replace('- 192.168.1.10', '–\u00a0192.168.1.10');
-    expect(toldForms(read(text).taken, text)).toBe('line 5: read U+2013 as -, and 1 more; see `npm run format`');
+    expect(summarizeNormalized(read(text).taken, text)).toBe(
+      'line 5: read U+2013 as -, and 1 more; see `npm run format`',
+    );
     const alone = three.replace('- 192.168.1.10', '– 192.168.1.10');
-    expect(toldForms(read(alone).taken, alone)).toBe(
+    expect(summarizeNormalized(read(alone).taken, alone)).toBe(
       'line 5: read a dash that looks like `-` (U+2013) as -; see `npm run format`',
     );
     const wrong = three.replace('cluster: a', 'cluster：a').replace('- 192.168.1.11', '“x” - 192.168.1.11');

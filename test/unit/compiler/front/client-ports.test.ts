@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { allocatePorts } from '#compiler/ports/allocate.ts';
-import { isClientPort } from '#compiler/ports/client-ports.ts';
-import { readAllocations } from '#compiler/ports/previous.ts';
+import { isEphemeralPort } from '#compiler/ports/client-ports.ts';
+import { readPreviousPorts } from '#compiler/ports/previous.ts';
 import { diagnose, saidOf, withHost, withLine } from './diagnose.ts';
 import { expectDiagnostics } from './expect-diagnostics.ts';
 
@@ -48,7 +48,7 @@ it('a port that is chosen by itself is never one of them', () => {
         },
       ],
     },
-    readAllocations(undefined),
+    readPreviousPorts(undefined),
   );
-  expect(Object.values(be[0]?.[0] ?? {}).filter(isClientPort)).toEqual([]);
+  expect(Object.values(be[0]?.[0] ?? {}).filter(isEphemeralPort)).toEqual([]);
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { feConf } from '#compiler/emit/conf.ts';
+import { renderFeConf } from '#compiler/emit/conf.ts';
 import { saidOf, withHost } from './diagnose.ts';
 import { expectDiagnostics } from './expect-diagnostics.ts';
 import { read } from './reading.ts';
@@ -107,7 +107,7 @@ describe('JVM options', () => {
     const { cluster } = read(
       `${withHost('be_java_options: -Xmx2g')}defaults: { fe_java_options: -Da=b   -Dc=d, be_java_options: -Xmx1g }\n`,
     );
-    expect(feConf({}, cluster?.hosts[0]?.fe_java_options)).toContain(' -Da=b -Dc=d"\n');
+    expect(renderFeConf({}, cluster?.hosts[0]?.fe_java_options)).toContain(' -Da=b -Dc=d"\n');
     expect(cluster?.hosts.map(host => host.be_java_options)).toEqual(['-Xmx1g', '-Xmx1g', '-Xmx1g', '-Xmx2g']);
   });
 

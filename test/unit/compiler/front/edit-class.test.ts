@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { type EditClass, editClause, readEdit } from '#compiler/schema/edit-class.ts';
+import { describeEditEffect, type EditClass, readEditEffect } from '#compiler/schema/edit-class.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
-import { resolve, type SchemaKey, type SchemaNode, schemaKeys } from '#compiler/schema/keys.ts';
-import { unfold } from '#deploy/plan/plan.ts';
-import { worldOf as reviewedWorld } from '#deploy/review/world-of.ts';
-import { convergeAll } from '#deploy/world/situation.ts';
+import { resolveSchemaRef, type SchemaKey, type SchemaNode, schemaKeys } from '#compiler/schema/keys.ts';
+import { simulateRun } from '#deploy/plan/plan.ts';
+import { assumedWorld } from '#deploy/review/world-of.ts';
+import { FULL_DEPLOY } from '#deploy/world/situation.ts';
 import { known, type World } from '#deploy/world/world.ts';
 import { changeOf, type Edited, edit, editsOf, holdsOnly, named, PLAIN, TRIED } from './edits.ts';
 
 /** What the review of a pull request takes for the world that a deploy meets, once that has staged its files. */
 function worldOf({ before, after }: Edited): World {
-  const world = reviewedWorld(before, after);
+  const world = assumedWorld(before, after);
   const staged = new Map(after.hosts.map(({ address, digest }) => [address, [digest]]));
   const hosts = Object.entries(world.hosts).map(([address, answer]) => [
     address,
@@ -27,10 +27,10 @@ const ofClass = (name: EditClass) => byPath(({ edit }) => edit.class === name);
 
 /** The nodes of the schema that stand for keys, at any depth. */
 function keyNodes(owner: SchemaNode): SchemaNode[] {
-  const inside = [owner, ...(owner.items === undefined ? [] : [resolve(owner.items)])];
+  const inside = [owner, ...(owner.items === undefined ? [] : [resolveSchemaRef(owner.items)])];
   return inside.flatMap(node =>
     Object.values(node.properties ?? {})
-      .map(resolve)
+      .map(resolveSchemaRef)
       .flatMap(key => [key, ...keyNodes(key)]),
   );
 }
@@ -81,7 +81,7 @@ describe('the class of an edit', () => {
 
 /** What the planner answers: operations by wave, and codes of everything that it does not do. */
 function planOf(edited: Edited) {
-  const { waves, problems, waiting } = unfold(edited.after, worldOf(edited), convergeAll);
+  const { waves, problems, waiting } = simulateRun(edited.after, worldOf(edited), FULL_DEPLOY);
   const operations = waves.map(wave => wave.steps.flatMap(step => step.operations));
   return { operations, codes: [...new Set([...problems, ...waiting].map(({ code }) => code))] };
 }
@@ -155,20 +155,20 @@ describe('the planner, and with it the review of a pull request,', () => {
 
 describe('x-edit', () => {
   it('becomes the end of a sentence', () => {
-    expect(editClause(readEdit({ class: 'none' }))).toBe('changes nothing on the machines.');
-    expect(editClause(readEdit({ class: 'restart', services: ['BE', 'FE'] }))).toBe(
+    expect(describeEditEffect(readEditEffect({ class: 'none' }))).toBe('changes nothing on the machines.');
+    expect(describeEditEffect(readEditEffect({ class: 'restart', services: ['BE', 'FE'] }))).toBe(
       'restarts BEs as replicas allow, then FEs one by one.',
     );
-    expect(editClause(readEdit({ class: 'membership', shares: true, note: 'One by one.' }))).toBe(
+    expect(describeEditEffect(readEditEffect({ class: 'membership', shares: true, note: 'One by one.' }))).toBe(
       'lets nodes join or leave; services of the same machine whose memory it changes restart too. One by one.',
     );
   });
 
   it('is refused where it says too little or what is not', () => {
-    expect(() => readEdit({ class: 'reboot' })).toThrow('there is no class reboot');
-    expect(() => readEdit({ class: 'restart' })).toThrow('restart lacks services');
-    expect(() => readEdit({ class: 'live', services: ['FE'] })).toThrow('live has services');
-    expect(() => readEdit({ class: 'rolling', services: ['CN'] })).toThrow('not CN');
-    expect(() => readEdit({ class: 'immutable' })).toThrow('does not say what to do instead');
+    expect(() => readEditEffect({ class: 'reboot' })).toThrow('there is no class reboot');
+    expect(() => readEditEffect({ class: 'restart' })).toThrow('restart lacks services');
+    expect(() => readEditEffect({ class: 'live', services: ['FE'] })).toThrow('live has services');
+    expect(() => readEditEffect({ class: 'rolling', services: ['CN'] })).toThrow('not CN');
+    expect(() => readEditEffect({ class: 'immutable' })).toThrow('does not say what to do instead');
   });
 });

@@ -1,7 +1,7 @@
 /** Edits of every key of cluster.yaml, and what the compiler makes of them. `npm run docs` tries them too. */
 import { compile } from '#compiler/compile.ts';
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
-import type { Edit, EditClass } from '#compiler/schema/edit-class.ts';
+import type { EditClass, EditEffect } from '#compiler/schema/edit-class.ts';
 import { type SchemaKey, schemaKeys } from '#compiler/schema/keys.ts';
 import { isProxy } from '#deploy/world/place.ts';
 import { nodeKey } from '#deploy/world/world.ts';
@@ -207,7 +207,7 @@ const toolsOf = ({ hosts }: ClusterJson, proxies: boolean): string =>
 interface Change {
   readonly class: Exclude<EditClass, 'immutable'>;
   /** Of nodes that are there before and after. */
-  readonly services: Edit['services'];
+  readonly services: EditEffect['services'];
   /** Machines of which any file differs, or any node. */
   readonly hosts: readonly string[];
 }
@@ -237,7 +237,7 @@ export function changeOf({ before, after }: Edited): Change {
   return change(bySql(before) === bySql(after) ? 'none' : 'live');
 }
 
-export function named(kinds: readonly ('fe' | 'be')[]): Edit['services'] {
+export function named(kinds: readonly ('fe' | 'be')[]): EditEffect['services'] {
   const [fe, be] = [kinds.includes('fe'), kinds.includes('be')];
   if (fe && be) return 'BE and FE';
   return fe ? 'FE' : be ? 'BE' : null;

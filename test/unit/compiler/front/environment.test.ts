@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { beEnv, feEnv } from '#compiler/emit/env-files.ts';
-import { isReserved } from '#compiler/rules/environment.ts';
+import { renderBeEnv, renderFeEnv } from '#compiler/emit/env-files.ts';
+import { isReservedEnvName } from '#compiler/rules/environment.ts';
 import { be, cluster, fe, host } from '../back/sample.ts';
 import { diagnose, saidOf, withHost, withLine } from './diagnose.ts';
 import { expectDiagnostics } from './expect-diagnostics.ts';
@@ -47,10 +47,10 @@ describe('environment variables', () => {
     const of = cluster({ hosts: [host('192.168.1.10', { fe: fe(), be: [be()] })] });
     const [machine] = of.hosts;
     if (machine === undefined) throw new Error('no host');
-    const texts = [feEnv(of, machine, fe()), beEnv(of, machine, be())];
+    const texts = [renderFeEnv(of, machine, fe()), renderBeEnv(of, machine, be())];
     const names = texts.flatMap(text => [...text.matchAll(/^(\w+)=/gm)].map(([, name = '']) => name));
     expect(names.length).toBeGreaterThan(20);
-    expect(names.filter(name => !isReserved(name))).toEqual([]);
+    expect(names.filter(name => !isReservedEnvName(name))).toEqual([]);
   });
 
   it('with a secret are refused: the file is in git', () => {

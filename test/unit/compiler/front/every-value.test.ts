@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { isMap, isScalar, isSeq, parseDocument } from 'yaml';
-import { inCleanForm } from '#compiler/forms/format.ts';
+import { formatUnchecked } from '#compiler/forms/format.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
-import { resolve, type SchemaNode, typesOf } from '#compiler/schema/keys.ts';
+import { resolveSchemaRef, type SchemaNode, schemaTypes } from '#compiler/schema/keys.ts';
 import { everyKey, shared } from './every-key.ts';
 import { meaningOf } from './reading.ts';
 import { underlined } from './underlined.ts';
@@ -52,7 +52,7 @@ const always: Forms = value => [`“${value}”`, `"${value}"`, `"${value}\u200b
 
 function kindOf(node: SchemaNode, value: unknown): string | undefined {
   const { 'x-kind': kind = '' } = node;
-  if (node.properties === undefined && typesOf(node).includes('object')) {
+  if (node.properties === undefined && schemaTypes(node).includes('object')) {
     if (/_conf$|^volume$/.test(kind)) return typeof value === 'number' ? 'integer' : undefined;
     return typeof value === 'string' && kind === 'files' && !value.startsWith('/') ? undefined : entries[kind];
   }
@@ -72,7 +72,7 @@ interface Value {
 
 /** Returns every value of a file whose kind has other forms. */
 function valuesOf(node: unknown, reference: SchemaNode, path: Value['path'] = []): Value[] {
-  const described = resolve(reference);
+  const described = resolveSchemaRef(reference);
   if (isSeq(node)) return node.items.flatMap((item, index) => valuesOf(item, described.items ?? {}, [...path, index]));
   if (isMap(node))
     return node.items.flatMap(({ key, value }) =>
@@ -106,7 +106,7 @@ describe.each([
     const { cluster, errors } = meaningOf(written);
     expect(errors.map(({ line, message }) => `${line}: ${message}`)).toEqual([]);
     expect(cluster).toEqual(meaningOf(clean).cluster);
-    expect(meaningOf(inCleanForm(written))).toEqual({ cluster, taken: [], errors: [] });
+    expect(meaningOf(formatUnchecked(written))).toEqual({ cluster, taken: [], errors: [] });
     // An editor reads YAML, and no quotes of a word processor.
     expect(underlined(written.replaceAll(/[“”]/g, '"'))).toEqual([]);
   });

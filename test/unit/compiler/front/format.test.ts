@@ -1,10 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
-import { type Formatted, format } from '#compiler/forms/format.ts';
+import { type FormatResult, formatClusterYaml } from '#compiler/forms/format.ts';
 import { three, withHosts, withLine } from './diagnose.ts';
 
-const formatted = (text: string | Uint8Array): Formatted => format({ file: 'cluster.yaml', text, previous: undefined });
+const formatted = (text: string | Uint8Array): FormatResult =>
+  formatClusterYaml({ file: 'cluster.yaml', text, previous: undefined });
 
 function written(text: string): string {
   const result = formatted(text);
@@ -17,7 +18,7 @@ const filesOf = (text: string) => compile({ file: 'cluster.yaml', text, previous
 it('a text stays if its clean form would mean something else', () => {
   const wrong = (text: string) => ({ text: text.replace('5m', '5'), steps: [] });
   const input = { file: 'cluster.yaml', text: withLine('timeouts: { ssh: 5m }'), previous: undefined };
-  expect(format(input, wrong)).toEqual({ outcome: 'would differ' });
+  expect(formatClusterYaml(input, wrong)).toEqual({ outcome: 'would differ' });
 });
 
 describe('a value with an anchor', () => {

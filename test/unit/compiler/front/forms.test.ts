@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { inCleanForm as format } from '#compiler/forms/format.ts';
-import { toldForms } from '#compiler/forms/told.ts';
+import { formatUnchecked } from '#compiler/forms/format.ts';
+import { summarizeNormalized } from '#compiler/forms/told.ts';
 import { withLine } from './diagnose.ts';
 import { meanings, places } from './meanings.ts';
 import { meaningOf } from './reading.ts';
@@ -15,10 +15,10 @@ describe.each(meanings)('%s: %s', (place, clean, forms) => {
     expect(errors).toEqual([]);
     expect(cluster).toEqual(meaningOf(file(clean)).cluster);
     expect(cluster).not.toBeNull();
-    const written = format(text);
+    const written = formatUnchecked(text);
     expect(meaningOf(written)).toEqual({ cluster, errors: [], taken: [] });
     if (taken.length > 0)
-      expect(toldForms(taken, text)).toMatch(/^(?=.{1,80}$)line \d+: read .+ as .+; see `npm run format`$/);
+      expect(summarizeNormalized(taken, text)).toMatch(/^(?=.{1,80}$)line \d+: read .+ as .+; see `npm run format`$/);
   });
 });
 
@@ -37,7 +37,7 @@ it.each([
   ],
   ['allow_outage: "true"', 'line 8: read "true" as true; see `npm run format`'],
 ])('the line about what was read shows the difference: %s', (line, told) => {
-  expect(toldForms(meaningOf(withLine(line)).taken, withLine(line))).toBe(told);
+  expect(summarizeNormalized(meaningOf(withLine(line)).taken, withLine(line))).toBe(told);
 });
 
 it.each([
@@ -50,7 +50,7 @@ it.each([
   const { cluster } = meaningOf(quoted);
   expect(cluster).not.toBeNull();
   expect(meaningOf(bare).cluster).toEqual(cluster);
-  expect(meaningOf(format(bare))).toEqual({ cluster, errors: [], taken: [] });
+  expect(meaningOf(formatUnchecked(bare))).toEqual({ cluster, errors: [], taken: [] });
 });
 
 it('a variable of a container is what the file says', () => {
@@ -104,7 +104,7 @@ defaults:
             64 GiB
     fe_conf: { qe_max_connection: 4_096 }
 `;
-    expect(format(before)).toBe(`# größe
+    expect(formatUnchecked(before)).toBe(`# größe
 cluster:   analytics   # the name
 starrocks: { version: 4.1.8 , password: true }
 master_host: 192.168.1.10
@@ -122,13 +122,14 @@ defaults:
   });
 
   it('writes the machines of a range in brackets too', () => {
-    expect(format('hosts: [192.168.1.1, "192.168.1.[10:12]"]\n')).toBe(
+    expect(formatUnchecked('hosts: [192.168.1.1, "192.168.1.[10:12]"]\n')).toBe(
       'hosts: [192.168.1.1, 192.168.1.10, 192.168.1.11, 192.168.1.12]\n',
     );
   });
 
   it('changes nothing in a clean file', () => {
-    for (const [place, clean] of meanings) expect(format(places[place]?.(clean) ?? '')).toBe(places[place]?.(clean));
+    for (const [place, clean] of meanings)
+      expect(formatUnchecked(places[place]?.(clean) ?? '')).toBe(places[place]?.(clean));
   });
 
   it('gives a file with nothing left to write, whatever stands in it', () => {
@@ -140,7 +141,7 @@ defaults:
       fc.property(fc.constantFrom(...Object.values(places)), value, (place, form) => {
         const text = place(form);
         const before = meaningOf(text);
-        const after = meaningOf(format(text));
+        const after = meaningOf(formatUnchecked(text));
         expect(after.taken).toEqual([]);
         if (before.cluster !== null) expect(after.cluster).toEqual(before.cluster);
       }),

@@ -1,8 +1,8 @@
 import { SocketAddress } from 'node:net';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { hostFile, hostFolder } from '#compiler/contract/address.ts';
-import { addressIn } from '#compiler/forms/address.ts';
+import { hostFolder, splitHostFilePath } from '#compiler/contract/address.ts';
+import { parseIpAddress } from '#compiler/forms/address.ts';
 import { diagnose } from './diagnose.ts';
 import { expectDiagnostics } from './expect-diagnostics.ts';
 import { compiled } from './reading.ts';
@@ -22,7 +22,7 @@ describe('machines with IPv6 addresses', () => {
       expect(files[`hosts/fd00++b/${conf}`]).toContain('\npriority_networks = ${HOST_IP}/128\n');
     expect(Object.keys(files).filter(path => path.includes(':'))).toEqual([]);
     for (const address of ['fd00::a', 'db--1', '10.0.0.1'])
-      expect(hostFile(`${hostFolder(address)}/conf/a.conf`)).toEqual({ address, path: 'conf/a.conf' });
+      expect(splitHostFilePath(`${hostFolder(address)}/conf/a.conf`)).toEqual({ address, path: 'conf/a.conf' });
   });
 
   it('stand in brackets in front of every port, in every file', () => {
@@ -43,7 +43,7 @@ describe('machines with IPv6 addresses', () => {
     fc.assert(
       fc.property(fc.array(group, { minLength: 6, maxLength: 6 }), groups => {
         const address = `2001:${groups.join(':')}:0001`;
-        expect(addressIn(address.toUpperCase())).toBe(new SocketAddress({ address, family: 'ipv6' }).address);
+        expect(parseIpAddress(address.toUpperCase())).toBe(new SocketAddress({ address, family: 'ipv6' }).address);
       }),
     );
   });
@@ -67,7 +67,7 @@ describe('machines with IPv6 addresses', () => {
   });
 
   it('are the only ones with a prefix of three digits', () => {
-    expect(['fd00::c/128', '10.0.0.3/128'].map(addressIn)).toEqual(['fd00::c', undefined]);
+    expect(['fd00::c/128', '10.0.0.3/128'].map(parseIpAddress)).toEqual(['fd00::c', undefined]);
   });
 
   it('stand beside no IPv4 addresses', () => {

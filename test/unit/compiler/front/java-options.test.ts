@@ -1,8 +1,8 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import { javaOf, objections } from '#compiler/releases/java.ts';
+import { javaVersionOf, jvmOptionProblems } from '#compiler/releases/java.ts';
 import options from '#compiler/releases/jvm-options.json' with { type: 'json' };
-import { SERIES } from '#compiler/releases/release-table.ts';
+import { RELEASE_SERIES } from '#compiler/releases/release-table.ts';
 import { diagnose, saidOf, three, withDefaults } from './diagnose.ts';
 import { read } from './reading.ts';
 
@@ -94,7 +94,7 @@ const java = (...args: string[]) => spawnSync(PROGRAM, [...args, '-version'], { 
 const [, version = '0'] = /version "(\d+)/.exec(java().stderr ?? '') ?? [];
 const major = Number(version);
 
-describe.skipIf(!SERIES.some(series => series.java === major))(`the Java of this machine (${version})`, () => {
+describe.skipIf(!RELEASE_SERIES.some(series => series.java === major))(`the Java of this machine (${version})`, () => {
   it('has no option that we refuse', () => {
     const unlocked = ['-XX:+UnlockDiagnosticVMOptions', '-XX:+UnlockExperimentalVMOptions'];
     const printed = execFileSync(PROGRAM, [...unlocked, '-XX:+PrintFlagsFinal', '-version'], { encoding: 'utf8' });
@@ -102,7 +102,7 @@ describe.skipIf(!SERIES.some(series => series.java === major))(`the Java of this
       type === 'bool' ? `-XX:${value === 'true' ? '+' : '-'}${name}` : `-XX:${name}=${value}`,
     );
     expect(flags.length).toBeGreaterThan(500);
-    const refused = objections([...unlocked, ...flags], major).filter(({ kind }) => kind !== 'strange');
+    const refused = jvmOptionProblems([...unlocked, ...flags], major).filter(({ kind }) => kind !== 'strange');
     expect(refused).toEqual([]);
   });
 
@@ -112,12 +112,14 @@ describe.skipIf(!SERIES.some(series => series.java === major))(`the Java of this
     ...['-Djava.ext.dirs=/tmp', '-Xbootclasspath/p:/tmp/a.jar', '-XX:+NoSuchOption'],
     ...['-XX:+UseStringDeduplication', '-XX:MaxMetaspaceSize=1g', '-XX:+PrintGCDetails', '-XX:SurvivorRatio=8'],
   ])('takes or refuses %s as we say', option => {
-    expect(objections([option], major).length).toBe(java(option).status === 0 ? 0 : 1);
+    expect(jvmOptionProblems([option], major).length).toBe(java(option).status === 0 ? 0 : 1);
   });
 });
 
 it('there is a column for the Java of every release', () => {
   const columns = [11, 17, 21];
-  expect(SERIES.map(({ name }) => javaOf(`${name}.0`)).filter(one => !columns.includes(one))).toEqual([]);
+  expect(RELEASE_SERIES.map(({ name }) => javaVersionOf(`${name}.0`)).filter(one => !columns.includes(one))).toEqual(
+    [],
+  );
   expect(Object.keys(options).every(key => key.length === 1 + columns.length)).toBe(true);
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { feConf } from '#compiler/emit/conf.ts';
+import { renderFeConf } from '#compiler/emit/conf.ts';
 import { saidOf } from './diagnose.ts';
 import { expectDiagnostics } from './expect-diagnostics.ts';
 
@@ -14,7 +14,7 @@ describe('how long logs stay', () => {
   });
 
   it('replaces the line of the compiler: an FE would take the last of two', () => {
-    const text = feConf({ audit_log_delete_age: '90d' });
+    const text = renderFeConf({ audit_log_delete_age: '90d' });
     expect(text.match(/^audit_log_delete_age = .*$/gm)).toEqual(['audit_log_delete_age = 90d']);
   });
 

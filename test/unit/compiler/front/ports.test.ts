@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { allocatePorts, type PortAnswer, type PortRequest } from '#compiler/ports/allocate.ts';
+import { type AllocatedPorts, allocatePorts, type PortRequest } from '#compiler/ports/allocate.ts';
 import { bePortNames, fePortNames } from '#compiler/ports/names.ts';
-import { readAllocations } from '#compiler/ports/previous.ts';
+import { readPreviousPorts } from '#compiler/ports/previous.ts';
 import { diagnose, three, withHosts } from './diagnose.ts';
 import { expectDiagnostics } from './expect-diagnostics.ts';
 import { read } from './reading.ts';
@@ -25,7 +25,7 @@ const request = (shape: Shape, fe: PortRequest['fe'] = {}): PortRequest => ({
 });
 
 /** The part of cluster.json that the next compile reads. */
-const asPrevious = (shape: Shape, answer: PortAnswer): unknown => ({
+const asPrevious = (shape: Shape, answer: AllocatedPorts): unknown => ({
   fe_ports: answer.fe,
   hosts: shape.map(({ address }, host) => ({
     address,
@@ -33,8 +33,8 @@ const asPrevious = (shape: Shape, answer: PortAnswer): unknown => ({
   })),
 });
 
-const allocate = (shape: Shape, previous?: unknown, fe?: PortRequest['fe']): PortAnswer =>
-  allocatePorts(request(shape, fe), readAllocations(previous));
+const allocate = (shape: Shape, previous?: unknown, fe?: PortRequest['fe']): AllocatedPorts =>
+  allocatePorts(request(shape, fe), readPreviousPorts(previous));
 
 const shapes = fc
   .uniqueArray(

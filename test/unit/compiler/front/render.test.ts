@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { renderAsAnnotations } from '#compiler/diagnostics/annotation.ts';
 import type { Diagnostic } from '#compiler/diagnostics/diagnostic.ts';
 import { renderAsJson } from '#compiler/diagnostics/json.ts';
-import { nearest } from '#compiler/diagnostics/nearest.ts';
+import { nearestMatch } from '#compiler/diagnostics/nearest.ts';
 import { renderForTerminal } from '#compiler/diagnostics/terminal.ts';
 import { three, withHosts, withLine, withVersion } from './diagnose.ts';
 import { read } from './reading.ts';
@@ -130,5 +130,5 @@ it.each([
   ['http', undefined],
   ['x'.repeat(1000), undefined],
 ])('%s is most likely %s', (word, expected) => {
-  expect(nearest(word, ['http_port', 'query_port', 'edit_log_port'])).toBe(expected);
+  expect(nearestMatch(word, ['http_port', 'query_port', 'edit_log_port'])).toBe(expected);
 });

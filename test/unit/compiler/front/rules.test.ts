@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { beConf, feConf } from '#compiler/emit/conf.ts';
+import { renderBeConf, renderFeConf } from '#compiler/emit/conf.ts';
 import { diagnose, saidOf, three, withHost, withHosts, withLine, withVersion } from './diagnose.ts';
 import { expectDiagnostics } from './expect-diagnostics.ts';
 
@@ -264,8 +264,8 @@ const FREE =
   /log_(level|roll_num|roll_mode|roll_size_mb|delete_age|enable_compress)$|^(tablet_sched_checker|graceful_exit|loop_count)_/;
 
 const compiled = [
-  ...[...feConf({}).matchAll(/^([a-z]\w*) = /gm)].map(([, key = '']) => ['fe_conf', key] as const),
-  ...[...beConf({}).matchAll(/^([a-z]\w*) = /gm)].map(([, key = '']) => ['be_conf', key] as const),
+  ...[...renderFeConf({}).matchAll(/^([a-z]\w*) = /gm)].map(([, key = '']) => ['fe_conf', key] as const),
+  ...[...renderBeConf({}).matchAll(/^([a-z]\w*) = /gm)].map(([, key = '']) => ['be_conf', key] as const),
 ].filter(([, key]) => !FREE.test(key));
 
 it.each([...compiled, ['fe_conf', 'big_query_log_dir'] as const])(

@@ -2,11 +2,11 @@ import { Ajv } from 'ajv';
 import { describe, expect, it } from 'vitest';
 import contract from '#compiler/contract/cluster-json.schema.json' with { type: 'json' };
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
-import { annotations, resolve, type SchemaNode, schemaKeys } from '#compiler/schema/keys.ts';
+import { ANNOTATION_KEYWORDS, resolveSchemaRef, type SchemaNode, schemaKeys } from '#compiler/schema/keys.ts';
 
 /** Every subschema with its path, references followed. */
 function nodes(node: SchemaNode, path: string): [string, SchemaNode][] {
-  const here = resolve(node);
+  const here = resolveSchemaRef(node);
   const inner = Object.entries(here.properties ?? {}).flatMap(([name, property]) => nodes(property, `${path}.${name}`));
   return [[path, here], ...inner, ...(here.items === undefined ? [] : nodes(here.items, `${path}[]`))];
 }
@@ -36,7 +36,7 @@ describe('the schema', () => {
 
   it('has examples that it accepts itself, and defaults too', () => {
     const ajv = new Ajv({ strict: true, allowUnionTypes: true });
-    ajv.addVocabulary(annotations);
+    ajv.addVocabulary(ANNOTATION_KEYWORDS);
     for (const [path, node] of all) {
       const validate = ajv.compile({ ...node, definitions: schema.definitions });
       if (path !== 'file') expect(node.examples?.length ?? 0, `examples of ${path}`).toBeGreaterThan(0);
@@ -49,7 +49,7 @@ describe('the schema', () => {
 
   it('is valid, as is that of cluster.json, because the program does not check them', () => {
     const ajv = new Ajv({ strict: true, allowUnionTypes: true });
-    ajv.addVocabulary(annotations);
+    ajv.addVocabulary(ANNOTATION_KEYWORDS);
     expect([schema, contract].map(one => ajv.validateSchema(one))).toEqual([true, true]);
   });
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
-import { review } from '#deploy/review/review.ts';
+import { reviewChange } from '#deploy/review/review.ts';
 import { side, sides, three, yaml } from '../../review/sides.ts';
 
 const DEFAULT = '/opt/starrocks-ha/data/be/storage';
@@ -22,7 +22,7 @@ describe('the default folder of a BE', () => {
   });
 
   it('stays where it is when a second disk is added, and only that BE restarts', () => {
-    const { waves, problems, waiting } = review(sides(yaml(three), storing(DEFAULT, '/data2/be')));
+    const { waves, problems, waiting } = reviewChange(sides(yaml(three), storing(DEFAULT, '/data2/be')));
     const steps = waves.flatMap(wave => wave.steps).filter(({ action }) => action !== 'prepare');
     expect([problems, waiting]).toEqual([[], []]);
     expect(steps.map(({ host, service, operations }) => [host, service, operations.map(({ kind }) => kind)])).toEqual([
@@ -31,7 +31,7 @@ describe('the default folder of a BE', () => {
   });
 
   it('must keep its place in the list once it has data', () => {
-    const { problems } = review(sides(yaml(three), storing('/data2/be', DEFAULT)));
+    const { problems } = reviewChange(sides(yaml(three), storing('/data2/be', DEFAULT)));
     expect(problems).toMatchObject([{ code: 'E_DATA_MOVED', hint: expect.stringContaining(`${DEFAULT} comes first`) }]);
   });
 

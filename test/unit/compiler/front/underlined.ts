@@ -1,10 +1,10 @@
 import { Ajv } from 'ajv';
 import { parse } from 'yaml';
 import schema from '#compiler/cluster.schema.json' with { type: 'json' };
-import { annotations } from '#compiler/schema/keys.ts';
+import { ANNOTATION_KEYWORDS } from '#compiler/schema/keys.ts';
 
 const ajv = new Ajv({ strict: true, allowUnionTypes: true, allErrors: true });
-ajv.addVocabulary([...annotations, 'deprecationMessage']);
+ajv.addVocabulary([...ANNOTATION_KEYWORDS, 'deprecationMessage']);
 const accepts = ajv.compile(schema);
 
 /** What an editor underlines in a file, which it reads as YAML 1.2 too. */

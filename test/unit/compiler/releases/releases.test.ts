@@ -1,37 +1,45 @@
 import { describe, expect, it } from 'vitest';
-import { patchAdvice, wayBackAdvice } from '#compiler/releases/advice.ts';
-import { compareReleases, isAtLeast, releaseOf, releaseOfImage, seriesOf } from '#compiler/releases/order.ts';
-import { detour } from '#compiler/releases/path.ts';
-import { FLOORS, OLDEST_TRIED, RECOMMENDED, SERIES, STARTS, UNUSABLE } from '#compiler/releases/release-table.ts';
+import { downgradeWarning, patchAdvice } from '#compiler/releases/advice.ts';
+import { compareReleases, isAtLeast, releaseOfImage, releaseWithoutBuild, seriesOf } from '#compiler/releases/order.ts';
+import { requiredDetour } from '#compiler/releases/path.ts';
+import {
+  DOWNGRADE_FLOORS,
+  OLDEST_TESTED_SERIES,
+  RECOMMENDED_RELEASE,
+  RELEASE_SERIES,
+  UNUSABLE_RELEASES,
+  UPGRADE_PREREQUISITES,
+} from '#compiler/releases/release-table.ts';
 
 describe('the table of releases', () => {
-  const names = SERIES.map(series => series.name);
+  const names = RELEASE_SERIES.map(series => series.name);
 
   it('has its series in order, each with its newest patch', () => {
     expect(names).toEqual(names.toSorted((a, b) => compareReleases(`${a}.0`, `${b}.0`)));
-    expect(SERIES.map(series => seriesOf(series.newest))).toEqual(names);
+    expect(RELEASE_SERIES.map(series => seriesOf(series.newest))).toEqual(names);
   });
 
   it('recommends a release that is maintained, usable, and newer than the oldest that was tried', () => {
-    expect(UNUSABLE.has(RECOMMENDED)).toBe(false);
-    expect(SERIES.find(one => one.name === seriesOf(RECOMMENDED))).toMatchObject({ maintained: true });
-    expect(isAtLeast(RECOMMENDED, `${OLDEST_TRIED}.0`)).toBe(true);
+    expect(UNUSABLE_RELEASES.has(RECOMMENDED_RELEASE)).toBe(false);
+    expect(RELEASE_SERIES.find(one => one.name === seriesOf(RECOMMENDED_RELEASE))).toMatchObject({ maintained: true });
+    expect(isAtLeast(RECOMMENDED_RELEASE, `${OLDEST_TESTED_SERIES}.0`)).toBe(true);
   });
 
   it('sends people to a later, usable release of the same series', () => {
-    for (const [release, { instead }] of UNUSABLE) {
+    for (const [release, { instead }] of UNUSABLE_RELEASES) {
       expect(seriesOf(instead), release).toBe(seriesOf(release));
       expect(compareReleases(release, instead), release).toBeLessThan(0);
-      expect(UNUSABLE.has(instead), release).toBe(false);
+      expect(UNUSABLE_RELEASES.has(instead), release).toBe(false);
     }
   });
 
   it('names floors and starts in the series that they are about', () => {
-    for (const { since, into, lowest } of FLOORS) {
+    for (const { since, into, lowest } of DOWNGRADE_FLOORS) {
       expect(seriesOf(lowest)).toBe(into);
       expect(names.indexOf(seriesOf(since)) - names.indexOf(into)).toBeOneOf([0, 1]);
     }
-    for (const { into, lowest } of STARTS) expect(names.indexOf(into) - names.indexOf(seriesOf(lowest))).toBe(1);
+    for (const { into, lowest } of UPGRADE_PREREQUISITES)
+      expect(names.indexOf(into) - names.indexOf(seriesOf(lowest))).toBe(1);
   });
 });
 
@@ -42,7 +50,7 @@ it.each([
   ['4.2.0-rc01-70d1c24', '4.2.0-rc01'],
   ['3.3.18-UNKNOWN', '3.3.18'],
 ])('the version %s of a row is release %s', (version, release) => {
-  expect(releaseOf(version)).toBe(release);
+  expect(releaseWithoutBuild(version)).toBe(release);
 });
 
 it('finds the release in the tag of an image, wherever the registry is', () => {
@@ -59,8 +67,8 @@ describe('a way between two releases', () => {
     ['4.1.8', '4.2.0'],
     ['4.2.0', '4.3.0'],
   ])('leads from %s up to %s', (from, to) => {
-    expect(detour('fe', from, to)).toBeNull();
-    expect(detour('be', from, to)).toBeNull();
+    expect(requiredDetour('fe', from, to)).toBeNull();
+    expect(requiredDetour('be', from, to)).toBeNull();
   });
 
   it.each([
@@ -70,7 +78,7 @@ describe('a way between two releases', () => {
     ['4.1.8', '4.0.16'],
     ['4.2.0', '4.1.9'],
   ])('leads from %s back to %s', (from, to) => {
-    expect(detour('fe', from, to)).toBeNull();
+    expect(requiredDetour('fe', from, to)).toBeNull();
   });
 
   it.each([
@@ -85,12 +93,12 @@ describe('a way between two releases', () => {
     ['4.1.8', '4.0.5', 'read by 4.0.6 and later'],
     ['4.2.0', '4.1.8', 'read by 4.1.9 and later'],
   ])('does not lead an FE from %s to %s', (from, to, why) => {
-    expect(detour('fe', from, to)?.why).toContain(why);
+    expect(requiredDetour('fe', from, to)?.why).toContain(why);
   });
 
   it('leads a BE back below the floors, which are about metadata', () => {
-    expect(detour('be', '4.2.0', '4.1.8')).toBeNull();
-    expect(detour('be', '4.2.0', '4.0.16')).not.toBeNull();
+    expect(requiredDetour('be', '4.2.0', '4.1.8')).toBeNull();
+    expect(requiredDetour('be', '4.2.0', '4.0.16')).not.toBeNull();
   });
 });
 
@@ -114,9 +122,9 @@ describe('advice', () => {
   });
 
   it('says before an upgrade that there would be no way back, and which release to take first', () => {
-    expect(wayBackAdvice('3.5.6', '4.0.16')).toContain('Upgrade to 3.5.11 or a later release of 3.5 first');
-    expect(wayBackAdvice('4.1.8', '4.2.0')).toContain('No release of 4.1 that could read it is known yet (4.1.9');
-    expect(wayBackAdvice('4.0.16', '4.1.8')).toBeNull();
-    expect(wayBackAdvice('4.0.16', '3.5.20')).toBeNull();
+    expect(downgradeWarning('3.5.6', '4.0.16')).toContain('Upgrade to 3.5.11 or a later release of 3.5 first');
+    expect(downgradeWarning('4.1.8', '4.2.0')).toContain('No release of 4.1 that could read it is known yet (4.1.9');
+    expect(downgradeWarning('4.0.16', '4.1.8')).toBeNull();
+    expect(downgradeWarning('4.0.16', '3.5.20')).toBeNull();
   });
 });

@@ -1,9 +1,9 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { json } from '../report/json.ts';
+import { reportJson } from '../report/json.ts';
 import type { RunReport } from '../report/run-report.ts';
-import { summary } from '../report/summary.ts';
+import { jobSummary } from '../report/summary.ts';
 
 /** The folder whose files become the artifact of a run. */
 export class ReportFolder {
@@ -29,13 +29,13 @@ export class ReportFolder {
 }
 
 /** Writes the report as JSON, its summary, the record of its changes, and the logs. @returns the folder */
-export async function keepReport(report: RunReport): Promise<string> {
+export async function writeReportFiles(report: RunReport): Promise<string> {
   const folder = await ReportFolder.open(report.mode);
   const { logs, record, ...rest } = report;
-  await folder.write('report.json', json({ ...rest, logs: [] }));
-  if (record !== undefined) await folder.write('record.json', json(record));
+  await folder.write('report.json', reportJson({ ...rest, logs: [] }));
+  if (record !== undefined) await folder.write('record.json', reportJson(record));
   // Only the runner limits the size of a summary; an artifact has room for all of it.
-  await folder.write('summary.md', summary(report, Number.POSITIVE_INFINITY));
+  await folder.write('summary.md', jobSummary(report, Number.POSITIVE_INFINITY));
   for (const { name, text } of logs) await folder.write(join('logs', safeName(name)), text);
   return folder.path;
 }

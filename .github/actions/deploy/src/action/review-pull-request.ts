@@ -1,18 +1,18 @@
 import { readFile } from 'node:fs/promises';
-import { type ClusterPlace, declaredName } from '#compiler/command/find-clusters.ts';
+import { type ClusterLocation, declaredClusterName } from '#compiler/command/find-clusters.ts';
 import { decodeText } from '#compiler/source/decode.ts';
-import { untrusted } from '../diagnose/host-keys.ts';
+import { untrustedHostNames } from '../diagnose/host-keys.ts';
 import { DeployError, type Problem } from '../error.ts';
-import { apiOf, type Env, type GitHub, gitHub } from '../github/client.ts';
-import { oldPlanMayStay, type Upserted, updateComment, upsertComment } from '../github/upsert-comment.ts';
-import { comment, commentMarker, failedComment, removedComment } from '../report/comment.ts';
-import { SUMMARY_LIMIT } from '../report/markdown.ts';
-import { mergedInto, treeOfCommit } from '../repository/base-tree.ts';
-import { check } from '../repository/check-generated.ts';
+import { createGitHubClient, type Env, type GitHub, gitHubApiUrl } from '../github/client.ts';
+import { type CommentUpsertResult, throwOldPlanError, updateComment, upsertComment } from '../github/upsert-comment.ts';
+import { failedPlanComment, planComment, planCommentMarker, removedClusterComment } from '../report/comment.ts';
+import { JOB_SUMMARY_LIMIT } from '../report/markdown.ts';
+import { readTreeAtCommit, trialMergeBase } from '../repository/base-tree.ts';
+import { checkGenerated } from '../repository/check-generated.ts';
 import { clustersOfCommit } from '../repository/clusters-of-commit.ts';
-import { compareWith, texts } from '../repository/compare-commits.ts';
-import { readTree } from '../repository/generated-tree.ts';
-import { visible } from '../safe-text/visible.ts';
+import { fileTexts, reviewAgainstCommit } from '../repository/compare-commits.ts';
+import { readGeneratedTree } from '../repository/generated-tree.ts';
+import { visibleText } from '../safe-text/visible.ts';
 import { parseKnownHosts } from '../ssh/known-hosts.ts';
 
 export interface ReviewInput {
@@ -27,7 +27,7 @@ export interface ReviewInput {
 }
 
 /** The text for a pull request. */
-export interface ReviewText {
+export interface ReviewComment {
   readonly marker: string;
   /** Short enough for a comment on GitHub. */
   readonly comment: string;
@@ -39,7 +39,7 @@ export interface ReviewText {
   readonly isNews: boolean;
 }
 
-export interface Reviewed extends ReviewText {
+export interface ClusterReview extends ReviewComment {
   readonly headline: string;
   /** The text for the job summary, cut only at GitHub's limit. */
   readonly whole: string;
@@ -52,27 +52,27 @@ export interface Reviewed extends ReviewText {
  * Plans from generated/ of the base commit to generated/ of this checkout.
  * @throws DeployError E_BASE, E_GENERATED_BROKEN
  */
-export async function reviewPullRequest(input: ReviewInput, env: Env): Promise<Reviewed> {
+export async function reviewPullRequest(input: ReviewInput, env: Env): Promise<ClusterReview> {
   const event = await eventOf(env);
   const base = await baseOf(input, event);
-  const { found, head, before, keys } = await compareWith(base, input);
+  const { found, head, before, keys } = await reviewAgainstCommit(base, input);
   const warned = [
     ...(await warnings(input)),
     ...withoutKey(
-      untrusted(head, parseKnownHosts(keys.after)),
-      before === null ? [] : untrusted(before, parseKnownHosts(keys.before)),
+      untrustedHostNames(head, parseKnownHosts(keys.after)),
+      before === null ? [] : untrustedHostNames(before, parseKnownHosts(keys.before)),
       input.knownHosts,
     ),
   ];
   const context = { commit: event.head || (env['GITHUB_SHA'] ?? ''), base, warnings: warned };
   return {
     headline: found.headline,
-    whole: comment(found, context, Math.floor(SUMMARY_LIMIT / (input.clusters ?? 1))),
+    whole: planComment(found, context, Math.floor(JOB_SUMMARY_LIMIT / (input.clusters ?? 1))),
     changes: !found.nothing,
     digest: found.digest,
     problems: found.problems,
-    marker: commentMarker(found.cluster),
-    comment: comment(found, context),
+    marker: planCommentMarker(found.cluster),
+    comment: planComment(found, context),
     pull: event.pull,
     commit: event.head,
     isNews: !found.nothing || warned.length > 0,
@@ -83,11 +83,11 @@ export async function reviewPullRequest(input: ReviewInput, env: Env): Promise<R
  * Returns a text for each cluster that a pull request takes out of the repository, because no plan covers it.
  * @param all the clusters in this checkout
  */
-export async function reviewRemoved(
-  all: readonly Pick<ClusterPlace, 'declares' | 'file'>[],
+export async function commentsOnRemovedClusters(
+  all: readonly Pick<ClusterLocation, 'declares' | 'file'>[],
   base: string,
   env: Env,
-): Promise<ReviewText[]> {
+): Promise<ReviewComment[]> {
   const event = await eventOf(env);
   const { pull, head: commit } = event;
   const before = await clustersOfCommit(process.cwd(), await baseOf({ base }, event));
@@ -96,8 +96,8 @@ export async function reviewRemoved(
       // A cluster file that still exists may declare a new name, or none while it has errors.
       .filter(({ name, file }) => all.every(one => one.declares !== name && one.file !== file))
       .map(({ name, file }) => ({
-        marker: commentMarker(name),
-        comment: removedComment(name, file, commit),
+        marker: planCommentMarker(name),
+        comment: removedClusterComment(name, file, commit),
         pull,
         commit,
         isNews: true,
@@ -109,22 +109,26 @@ export async function reviewRemoved(
  * Returns the text that replaces the plan if none could be made; null if neither commit names a cluster.
  * @param problem the error that `reviewPullRequest` threw
  */
-export async function reviewFailed(problem: Problem, input: ReviewInput, env: Env): Promise<ReviewText | null> {
+export async function commentOnFailedReview(
+  problem: Problem,
+  input: ReviewInput,
+  env: Env,
+): Promise<ReviewComment | null> {
   const event = await eventOf(env);
   const { pull, head: commit } = event;
   const files = [
-    await treeOfCommit(process.cwd(), await baseOf(input, event), input.generated).catch(
+    await readTreeAtCommit(process.cwd(), await baseOf(input, event), input.generated).catch(
       () => new Map<string, string>(),
     ),
-    await readTree(input.generated).then(texts, () => new Map<string, string>()),
+    await readGeneratedTree(input.generated).then(fileTexts, () => new Map<string, string>()),
   ];
   const declared = await readFile(input.clusterFile, 'utf8').catch(() => '');
   const [cluster] = [...files.map(one => one.get('cluster.json') ?? ''), declared].flatMap(
-    text => declaredName(text) ?? [],
+    text => declaredClusterName(text) ?? [],
   );
   if (cluster === undefined) return null;
-  const comment = failedComment(cluster, problem, commit);
-  return { marker: commentMarker(cluster), comment, pull, commit, isNews: true };
+  const comment = failedPlanComment(cluster, problem, commit);
+  return { marker: planCommentMarker(cluster), comment, pull, commit, isNews: true };
 }
 
 /**
@@ -139,7 +143,7 @@ const withoutKey = (now: readonly string[], before: readonly string[], knownHost
       ];
 
 async function warnings({ clusterFile, generated }: ReviewInput): Promise<string[]> {
-  const { diagnostics, differences } = await check(clusterFile, generated);
+  const { diagnostics, differences } = await checkGenerated(clusterFile, generated);
   const errors = diagnostics.filter(({ severity }) => severity === 'error');
   if (errors.length > 0) {
     return [
@@ -152,7 +156,7 @@ async function warnings({ clusterFile, generated }: ReviewInput): Promise<string
   ];
 }
 
-const SAID: Record<Upserted | 'left out', string> = {
+const RESULT_SENTENCES: Record<CommentUpsertResult | 'left out', string> = {
   'left out': 'There is no comment, because nothing changes.',
   created: 'The comment was written.',
   updated: 'The comment was updated.',
@@ -164,20 +168,20 @@ const SAID: Record<Upserted | 'left out', string> = {
  * @returns one sentence about the result
  * @throws DeployError E_OLD_PLAN if an earlier plan may stay there, E_GITHUB… if there is none
  */
-export async function publishReview(
-  { comment: body, marker, pull, commit, isNews }: ReviewText,
+export async function publishReviewComment(
+  { comment: body, marker, pull, commit, isNews }: ReviewComment,
   token: string | null,
   env: Env,
 ): Promise<string> {
   const repository = env['GITHUB_REPOSITORY'];
   if (pull === null || token === null || repository === undefined) return 'There is no pull request to comment on.';
-  const github = gitHub({ token, repository, api: apiOf(env) });
+  const github = createGitHubClient({ token, repository, api: gitHubApiUrl(env) });
   // An older run that ends later must not replace the plan of a newer commit.
   const newest = await headOf(github, pull);
   if (newest !== null && newest !== commit)
     return 'The comment was not updated, because the pull request has a newer commit.';
-  if (isNews) return SAID[await upsertComment(github, pull, marker, body)];
-  return SAID[(await updateComment(github, pull, marker, body)) ?? 'left out'];
+  if (isNews) return RESULT_SENTENCES[await upsertComment(github, pull, marker, body)];
+  return RESULT_SENTENCES[(await updateComment(github, pull, marker, body)) ?? 'left out'];
 }
 
 /** Returns the newest commit of a pull request; null if the token may not ask. */
@@ -186,7 +190,7 @@ const headOf = (github: GitHub, pull: number): Promise<string | null> =>
     ({ head }) => head?.sha ?? null,
     error => {
       if (error instanceof DeployError && error.problem.code === 'E_GITHUB_FORBIDDEN') return null;
-      return oldPlanMayStay(error);
+      return throwOldPlanError(error);
     },
   );
 
@@ -203,7 +207,7 @@ interface Event {
  * request last changed.
  */
 const baseOf = async (input: Pick<ReviewInput, 'base'>, { head, base }: Event): Promise<string> =>
-  input.base || (await mergedInto(process.cwd(), head)) || base;
+  input.base || (await trialMergeBase(process.cwd(), head)) || base;
 
 /** @throws DeployError E_INPUT */
 function parsedEvent(saved: string | Uint8Array, file: string) {
@@ -212,7 +216,7 @@ function parsedEvent(saved: string | Uint8Array, file: string) {
   } catch {
     throw new DeployError({
       code: 'E_INPUT',
-      message: `${visible(file)}, which GITHUB_EVENT_PATH names, holds no JSON.`,
+      message: `${visibleText(file)}, which GITHUB_EVENT_PATH names, holds no JSON.`,
       hint: 'GitHub writes this file. Leave the variable out where no event of GitHub started the run.',
     });
   }

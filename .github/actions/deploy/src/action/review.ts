@@ -1,26 +1,38 @@
 import { sha256 } from '#compiler/emit/sha256.ts';
 import { DeployError } from '../error.ts';
 import { problemText } from '../report/problem-text.ts';
-import { allClusters, type Files, knownHosts, orChosen } from './inputs.ts';
-import { annotate, fail, input, print, secret, setOutputs, summarise, warn } from './job.ts';
+import { allClustersOfStep, type ClusterFiles, clustersOrChosenOne, knownHostsInput } from './inputs.ts';
+import {
+  annotateJob,
+  appendJobSummary,
+  failJob,
+  printToJobLog,
+  secretInput,
+  setOutputs,
+  stepInput,
+  warnInJob,
+} from './job.ts';
 import { ReportFolder } from './report-folder.ts';
 import {
-  publishReview,
-  type Reviewed,
-  type ReviewText,
-  reviewFailed,
+  type ClusterReview,
+  commentOnFailedReview,
+  commentsOnRemovedClusters,
+  publishReviewComment,
+  type ReviewComment,
   reviewPullRequest,
-  reviewRemoved,
 } from './review-pull-request.ts';
 
 /** Shows what a pull request would do, without a login to any machine. */
-export async function runReview(): Promise<void> {
+export async function runReviewMode(): Promise<void> {
   const folder = await ReportFolder.open('review');
-  const all = allClusters();
-  const token = secret('github-token');
-  const reviewed: Reviewed[] = [];
-  for (const cluster of orChosen(all)) reviewed.push(...(await reviewCluster(cluster, Math.max(1, all.length), token)));
-  if (all.length > 0) for (const text of await reviewRemoved(all, input('base'), process.env)) await show(text, token);
+  const all = allClustersOfStep();
+  const token = secretInput('github-token');
+  const reviewed: ClusterReview[] = [];
+  for (const cluster of clustersOrChosenOne(all))
+    reviewed.push(...(await reviewCluster(cluster, Math.max(1, all.length), token)));
+  if (all.length > 0)
+    for (const text of await commentsOnRemovedClusters(all, stepInput('base'), process.env))
+      await publishText(text, token);
   if (reviewed.length === 0) return;
   await folder.write('review.md', reviewed.map(({ whole }) => whole).join('\n'));
   const changed = reviewed.some(one => one.changes);
@@ -39,28 +51,38 @@ const digestOf = (all: readonly string[]): string => (all.length === 1 ? (all[0]
  * @param count how many clusters there are; among several, one that does not change gets no comment
  * @returns nothing if no plan could be made, which the summary and the comment then say
  */
-async function reviewCluster({ file, generated }: Files, count: number, token: string | null): Promise<Reviewed[]> {
-  const review = { clusterFile: file, generated, knownHosts: knownHosts(), base: input('base'), clusters: count };
+async function reviewCluster(
+  { file, generated }: ClusterFiles,
+  count: number,
+  token: string | null,
+): Promise<ClusterReview[]> {
+  const review = {
+    clusterFile: file,
+    generated,
+    knownHosts: knownHostsInput(),
+    base: stepInput('base'),
+    clusters: count,
+  };
   try {
     const done = await reviewPullRequest(review, process.env);
-    await summarise(done.whole);
-    print(`${done.headline}\n`);
-    annotate(done.problems.map(one => ({ level: 'error', title: one.code, message: problemText(one) })));
-    if (done.problems.length > 0) fail(`A deploy would refuse this: ${done.problems[0]?.message}`);
+    await appendJobSummary(done.whole);
+    printToJobLog(`${done.headline}\n`);
+    annotateJob(done.problems.map(one => ({ level: 'error', title: one.code, message: problemText(one) })));
+    if (done.problems.length > 0) failJob(`A deploy would refuse this: ${done.problems[0]?.message}`);
     await commentOn({ ...done, isNews: done.isNews || count === 1 }, token);
     return [done];
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
     // The comment may still show the plan of an earlier commit.
-    const text = await reviewFailed(error.problem, review, process.env);
-    if (text !== null) await show(text, token);
-    fail(error);
+    const text = await commentOnFailedReview(error.problem, review, process.env);
+    if (text !== null) await publishText(text, token);
+    failJob(error);
     return [];
   }
 }
 
-async function show(text: ReviewText, token: string | null): Promise<void> {
-  await summarise(text.comment);
+async function publishText(text: ReviewComment, token: string | null): Promise<void> {
+  await appendJobSummary(text.comment);
   await commentOn(text, token);
 }
 
@@ -68,11 +90,11 @@ async function show(text: ReviewText, token: string | null): Promise<void> {
  * Only warns if there is no comment, because the plan is in the job summary too. Fails if a comment still shows the
  * plan of an earlier commit, because people would approve that one.
  */
-async function commentOn(text: ReviewText, token: string | null): Promise<void> {
+async function commentOn(text: ReviewComment, token: string | null): Promise<void> {
   try {
-    print(`${await publishReview(text, token, process.env)}\n`);
+    printToJobLog(`${await publishReviewComment(text, token, process.env)}\n`);
   } catch (error) {
-    if (!(error instanceof DeployError) || error.problem.code !== 'E_OLD_PLAN') return warn(error);
-    fail(problemText(error.problem));
+    if (!(error instanceof DeployError) || error.problem.code !== 'E_OLD_PLAN') return warnInJob(error);
+    failJob(problemText(error.problem));
   }
 }

@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { type ClusterPlace, isClusterFile } from '#compiler/command/find-clusters.ts';
+import { type ClusterLocation, isClusterFile } from '#compiler/command/find-clusters.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
-import { orNull } from '../error.ts';
-import { apiOf, type Env, gitHub } from '../github/client.ts';
+import { nullOnDeployError } from '../error.ts';
+import { createGitHubClient, type Env, gitHubApiUrl } from '../github/client.ts';
 import { runProgram } from '../run-program.ts';
 
 /**
@@ -13,25 +13,25 @@ import { runProgram } from '../run-program.ts';
  * @param token may read the runs of the workflow (`actions: read`)
  */
 export async function touchedClusters(
-  all: readonly ClusterPlace[],
+  all: readonly ClusterLocation[],
   token: string | null,
   env: Env,
-): Promise<readonly ClusterPlace[]> {
+): Promise<readonly ClusterLocation[]> {
   if (all.length < 2 || env['GITHUB_EVENT_NAME'] !== 'push') return all;
   const base = await lastSuccess(token, env);
   const paths = base === null ? null : await changedSince(base);
-  return paths === null ? all : all.filter(cluster => paths.some(path => touches(path, cluster)));
+  return paths === null ? all : all.filter(cluster => paths.some(path => pathTouchesCluster(path, cluster)));
 }
 
 /** @param path relative to the repository; host keys and the program itself are for all clusters */
-export function touches(path: string, { folder }: Pick<ClusterPlace, 'folder'>): boolean {
+export function pathTouchesCluster(path: string, { folder }: Pick<ClusterLocation, 'folder'>): boolean {
   if (path.startsWith('.github/')) return true;
   if (folder !== null) return path.startsWith(`clusters/${folder}/`);
   return path.startsWith('generated/') || (isClusterFile(path) && !path.startsWith('clusters/'));
 }
 
 /** Whether the compiled cluster declares backups. True if it is unreadable, so that its job runs and says why. */
-export function hasBackup({ generated }: Pick<ClusterPlace, 'generated'>): boolean {
+export function declaresBackup({ generated }: Pick<ClusterLocation, 'generated'>): boolean {
   const file = join(generated, 'cluster.json');
   if (!existsSync(file)) return false;
   const { cluster } = readClusterJson(readFileSync(file, 'utf8'));
@@ -44,7 +44,9 @@ async function lastSuccess(token: string | null, env: Env): Promise<string | nul
   // `acme/infra/.github/workflows/deploy.yml@refs/heads/main`
   const file = basename(workflow.split('@')[0] ?? '');
   const path = `actions/workflows/${file}/runs?branch=main&status=success&per_page=1`;
-  const answer = await orNull(gitHub({ token, repository, api: apiOf(env) }).get<Runs>(path));
+  const answer = await nullOnDeployError(
+    createGitHubClient({ token, repository, api: gitHubApiUrl(env) }).get<Runs>(path),
+  );
   return answer?.workflow_runs[0]?.head_sha ?? null;
 }
 

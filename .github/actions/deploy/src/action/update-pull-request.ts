@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { DeployError } from '../error.ts';
-import { type CommitFile, commitToBranch, lastPull } from '../github/branch.ts';
-import { apiOf, type Env, type GitHub, GitHubError, gitHub } from '../github/client.ts';
+import { type CommitFile, commitToBranch, lastPullRequest } from '../github/branch.ts';
+import { createGitHubClient, type Env, type GitHub, GitHubError, gitHubApiUrl } from '../github/client.ts';
 import { isFromTemplate, prepareUpdate } from '../install/repository-update.ts';
 import { workflowPatch } from '../install/update-plan.ts';
-import { updateText, updateTitle } from '../report/update-text.ts';
-import { compareWith } from '../repository/compare-commits.ts';
+import { updatePullRequestBody, updatePullRequestTitle } from '../report/update-text.ts';
+import { reviewAgainstCommit } from '../repository/compare-commits.ts';
 import { repositoryClusters } from '../repository/repository-clusters.ts';
 import { runProgram } from '../run-program.ts';
 
@@ -24,18 +24,20 @@ export async function updatePullRequest(knownHosts: string, token: string, env: 
   const found = await prepareUpdate(from, { ...env, GITHUB_TOKEN: token });
   if (found === null) return 'This repository has the newest release already.';
   try {
-    const github = gitHub({ token, repository, api: apiOf(env) });
-    const last = await lastPull(github, repository.split('/')[0] ?? '', BRANCH);
-    const title = updateTitle(found.to);
+    const github = createGitHubClient({ token, repository, api: gitHubApiUrl(env) });
+    const last = await lastPullRequest(github, repository.split('/')[0] ?? '', BRANCH);
+    const title = updatePullRequestTitle(found.to);
     // A person has rejected this release.
     if (last?.state === 'closed' && last.title === title)
       return `Pull request #${last.number} was closed, so ${found.to} is left out.`;
     const parent = (await git('rev-parse', 'HEAD')).trim();
     await found.apply();
-    const clusters = repositoryClusters('.').map(({ generated }) => compareWith(parent, { generated, knownHosts }));
+    const clusters = repositoryClusters('.').map(({ generated }) =>
+      reviewAgainstCommit(parent, { generated, knownHosts }),
+    );
     const reviews = (await Promise.all(clusters)).map(compared => compared.found);
     const patches = found.plan.byHand.map(workflowPatch);
-    const body = updateText({ ...found, patches, reviews, base: parent });
+    const body = updatePullRequestBody({ ...found, patches, reviews, base: parent });
     await commitToBranch(github, { branch: BRANCH, parent, message: title, files: await changedFiles() });
     if (last?.state === 'open') {
       await github.patch(`pulls/${last.number}`, { title, body });

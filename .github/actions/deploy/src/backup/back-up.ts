@@ -1,22 +1,28 @@
-import { periodSeconds } from '#compiler/contract/backup-period.ts';
-import { plural, someNames } from '#compiler/diagnostics/counted.ts';
-import { DeployError, type Problem, problem } from '../error.ts';
+import { backupPeriodSeconds } from '#compiler/contract/backup-period.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/counted.ts';
+import { DeployError, makeProblem, type Problem } from '../error.ts';
 import type { RunReport } from '../report/run-report.ts';
 import type { RunOptions } from '../run/run-state.ts';
-import type { prepare } from '../run/start.ts';
-import { hintFor, notCopied, tablesOf } from '../starrocks/backup/begin-snapshot.ts';
-import { covers } from '../starrocks/backup/chosen-databases.ts';
-import { Copier } from '../starrocks/backup/copier.ts';
-import { type Copy, INTERRUPTED } from '../starrocks/backup/copy-database.ts';
-import { type Backup, begunIn, goodBackups, type Manifest, type Missing } from '../starrocks/backup/manifest.ts';
-import { BackupNote, forget, type Unfinished } from '../starrocks/backup/unfinished.ts';
-import { readTask, type Task } from './backup-task.ts';
-import { BucketRun, type Means, prepareForAll, timeText } from './bucket-run.ts';
-import { interruptedBackup, untoldIn, withDropped } from './interrupted-backup.ts';
-import { lookAfterBackups } from './look-after-backups.ts';
-import { beginMetadata } from './metadata.ts';
-import { concludeBackup, freeName } from './new-backup.ts';
-import { prove, removeLeft } from './prove.ts';
+import type { prepareRun } from '../run/start.ts';
+import { notCopiedError, notCopiedHint, readDataTableNames } from '../starrocks/backup/begin-snapshot.ts';
+import { coversDatabases } from '../starrocks/backup/chosen-databases.ts';
+import { BackupCopier } from '../starrocks/backup/copier.ts';
+import { BACKUP_INTERRUPTED, type FinishedCopy } from '../starrocks/backup/copy-database.ts';
+import {
+  type Backup,
+  type BackupManifest,
+  backupStartTime,
+  goodBackups,
+  type MissingData,
+} from '../starrocks/backup/manifest.ts';
+import { BackupProgressRecord, deleteProgressRecord, type UnfinishedBackup } from '../starrocks/backup/unfinished.ts';
+import { type BackupScope, readBackupScope } from './backup-task.ts';
+import { BucketRun, type BucketRunOverrides, prepareWholeClusterRun, utcMinuteText } from './bucket-run.ts';
+import { findInterruptedBackup, unreadDefinitionNotes, withDroppedDatabases } from './interrupted-backup.ts';
+import { checkAndPruneBackups } from './look-after-backups.ts';
+import { beginMetadataBackup } from './metadata.ts';
+import { finalizeBackup, unusedBackupName } from './new-backup.ts';
+import { dropLeftoverProofs, proveBackup } from './prove.ts';
 import { saveDefinitions } from './save-definitions.ts';
 import { snapshotCluster } from './snapshot-cluster.ts';
 
@@ -26,13 +32,13 @@ import { snapshotCluster } from './snapshot-cluster.ts';
  * completes it.
  * @throws DeployError for a problem that a person must fix first
  */
-export const backUp = async (...asked: Parameters<typeof prepare>): Promise<RunReport> =>
-  runBackup(await prepareForAll('A backup', ...asked));
+export const backUp = async (...asked: Parameters<typeof prepareRun>): Promise<RunReport> =>
+  runBackup(await prepareWholeClusterRun('A backup', ...asked));
 
 /** Runs a backup with prepared options, and returns its report. */
-export function runBackup(options: RunOptions, means?: Means): Promise<RunReport> {
+export function runBackup(options: RunOptions, means?: BucketRunOverrides): Promise<RunReport> {
   const run = new BucketRun(options, means);
-  return run.report(carryOut(run), INTERRUPTED);
+  return run.report(makeBackup(run), BACKUP_INTERRUPTED);
 }
 
 /** A resumed backup counts as today's backup only if it was begun at most this long ago. */
@@ -41,74 +47,84 @@ const FRESH_MS = 12 * 3_600_000;
  * A run that has completed a resumed backup waits for a second one until it has run this long. GitHub ends the
  * workflow's job after 350 minutes.
  */
-const STAY_MS = 5 * 3_600_000;
+const MAX_RUN_MS = 5 * 3_600_000;
 
-async function carryOut(run: BucketRun): Promise<void> {
+async function makeBackup(run: BucketRun): Promise<void> {
   const { options, connected } = run;
   await run.observe();
   if (options.desired.cluster.shared_data !== undefined) return snapshotCluster(run);
-  const task = await readTask(run);
-  if (task.others.length > 0) run.advice.push(`The backup leaves out ${someNames(task.others, 5)}, as chosen.`);
-  const mustProve = await plan(run, task);
-  run.headline = `a backup would copy ${countOf(task.databases.length, task)} to ${connected.settings.location}`;
+  const task = await readBackupScope(run);
+  if (task.others.length > 0) run.advice.push(`The backup leaves out ${abbreviateList(task.others, 5)}, as chosen.`);
+  const mustProve = await planBackup(run, task);
+  run.headline = `a backup would copy ${databaseCountText(task.databases.length, task)} to ${connected.settings.location}`;
   if (options.dryRun) return;
 
   const repository = await run.openRepository();
-  await removeLeft(run);
-  const earlier = await interruptedBackup(run, task);
-  if (earlier === null) await complete(run, await begin(run, task, repository, null), mustProve);
-  else await goOn(run, task, repository, earlier);
+  await dropLeftoverProofs(run);
+  const earlier = await findInterruptedBackup(run, task);
+  if (earlier === null) await completeBackup(run, await beginBackup(run, task, repository, null), mustProve);
+  else await resumeBackup(run, task, repository, earlier);
   run.doing(null);
 }
 
-async function goOn(run: BucketRun, now: Task, repository: string, earlier: Unfinished): Promise<void> {
-  const task = withDropped(now, earlier);
-  const mustProve = await plan(run, task);
-  const copies = await complete(run, await begin(run, task, repository, earlier), mustProve);
-  const moment = timeText(begunIn(earlier).toISOString());
+async function resumeBackup(
+  run: BucketRun,
+  now: BackupScope,
+  repository: string,
+  earlier: UnfinishedBackup,
+): Promise<void> {
+  const task = withDroppedDatabases(now, earlier);
+  const mustProve = await planBackup(run, task);
+  const copies = await completeBackup(run, await beginBackup(run, task, repository, earlier), mustProve);
+  const moment = utcMinuteText(backupStartTime(earlier).toISOString());
   if (copies.size > 0) run.notes.push(`This run completed the backup ${earlier.name}, which is as of ${moment}.`);
   if (await isOutdated(run, earlier, now, copies)) await backUpAgain(run, repository);
-  else run.undone.push(...(await untoldIn(run, earlier)));
+  else run.undone.push(...(await unreadDefinitionNotes(run, earlier)));
 }
 
 /**
  * Announces the steps of the backup.
  * @returns whether the backup must be proved by a trial restore
  */
-async function plan(run: BucketRun, { databases, chosen }: Task): Promise<boolean> {
-  const before = goodBackups(await run.backups()).filter(one => covers(one.chosen, chosen));
+async function planBackup(run: BucketRun, { databases, chosen }: BackupScope): Promise<boolean> {
+  const before = goodBackups(await run.backups()).filter(one => coversDatabases(one.chosen, chosen));
   const mustProve = databases.length > 0 && needsProof(run.options, before, run.started);
   run.plan([
     ...databases.map(({ name }) => ({ title: `back up ${name}`, reason: 'it has data' })),
-    METADATA,
-    ...(mustProve ? [PROOF] : []),
+    METADATA_STEP,
+    ...(mustProve ? [PROOF_STEP] : []),
   ]);
   return mustProve;
 }
 
-const countOf = (databases: number, { chosen }: Task): string =>
+const databaseCountText = (databases: number, { chosen }: BackupScope): string =>
   plural(databases, chosen === undefined ? 'database' : 'chosen database');
 
-interface Work {
-  readonly task: Task;
+interface BackupInProgress {
+  readonly task: BackupScope;
   readonly repository: string;
-  readonly note: BackupNote;
-  readonly copier: Copier;
-  readonly saveMetadata: Awaited<ReturnType<typeof beginMetadata>>;
+  readonly note: BackupProgressRecord;
+  readonly copier: BackupCopier;
+  readonly saveMetadata: Awaited<ReturnType<typeof beginMetadataBackup>>;
 }
 
 /** @param earlier an interrupted backup to resume. It keeps its name and its definitions, which match its snapshots */
-async function begin(run: BucketRun, task: Task, repository: string, earlier: Unfinished | null): Promise<Work> {
+async function beginBackup(
+  run: BucketRun,
+  task: BackupScope,
+  repository: string,
+  earlier: UnfinishedBackup | null,
+): Promise<BackupInProgress> {
   const { connected, options, pace } = run;
   const { bucket, sql } = connected;
-  const name = earlier?.name ?? (await freeName(run, new Date()));
-  const note = await BackupNote.take(
+  const name = earlier?.name ?? (await unusedBackupName(run, new Date()));
+  const note = await BackupProgressRecord.take(
     bucket,
     earlier ?? { name, cluster_id: run.clusterId, chosen: task.chosen, snapshots: {} },
   );
-  const saveMetadata = await beginMetadata(run, name);
+  const saveMetadata = await beginMetadataBackup(run, name);
   if (earlier === null) await saveDefinitions(run, name);
-  const copier = new Copier(task.databases, note, {
+  const copier = new BackupCopier(task.databases, note, {
     ...{ sql, bucket, repository, pace, signal: options.signal },
     doing: what => run.doing(what),
     underLock: work => run.underLock(work),
@@ -116,37 +132,43 @@ async function begin(run: BucketRun, task: Task, repository: string, earlier: Un
   return { task, repository, note, copier, saveMetadata };
 }
 
-type Copies = ReadonlyMap<string, Copy>;
+type Copies = ReadonlyMap<string, FinishedCopy>;
 
-async function complete(run: BucketRun, work: Work, mustProve: boolean): Promise<Copies> {
+async function completeBackup(run: BucketRun, work: BackupInProgress, mustProve: boolean): Promise<Copies> {
   const { task, note } = work;
   const { copies, missing } = await copyAll(run, work);
   await note.checkOwner();
   // If no database could be copied, write no manifest: it would look like a backup.
-  const backup = copies.size === 0 && missing.length > 0 ? null : await conclude(run, work, copies, missing);
-  await forget(run.connected.bucket, note);
+  const backup =
+    copies.size === 0 && missing.length > 0 ? null : await saveMetadataAndManifest(run, work, copies, missing);
+  await deleteProgressRecord(run.connected.bucket, note);
   if (backup !== null) {
     const tables = [...copies.values()].flatMap(one => one.tables);
-    const done = `${countOf(copies.size, task)} with ${plural(tables.length, 'table')}`;
+    const done = `${databaseCountText(copies.size, task)} with ${plural(tables.length, 'table')}`;
     run.headline = `backed up ${done} to ${run.connected.settings.location}, as ${backup.name}`;
     if (missing.length > 0 || backup.metadata === undefined)
       run.notes.push(`The backup ${backup.name} has the rest: ${done}.`);
-    if (mustProve) await run.each([backup], 'E_BACKUP', one => proveNew(run, one));
+    if (mustProve) await run.runSteps([backup], 'E_BACKUP', one => proveNewBackup(run, one));
   }
-  await lookAfterBackups(run);
+  await checkAndPruneBackups(run);
   return copies;
 }
 
-async function copyAll(run: BucketRun, { task, copier }: Work): Promise<{ copies: Copies; missing: Missing[] }> {
-  const copies = new Map<string, Copy>();
-  await run.each(task.databases, 'E_BACKUP', async database => {
-    const copy = await copier.copyOf(database);
+async function copyAll(
+  run: BucketRun,
+  { task, copier }: BackupInProgress,
+): Promise<{ copies: Copies; missing: MissingData[] }> {
+  const copies = new Map<string, FinishedCopy>();
+  await run.runSteps(task.databases, 'E_BACKUP', async database => {
+    const copy = await copier.waitForCopy(database);
     copies.set(database.name, copy);
-    run.problems.push(...copy.missing.map(withoutTable));
-    return `${plural(copy.tables.length, 'table')} as of ${timeText(copy.as_of)}`;
+    run.problems.push(...copy.missing.map(missingTableProblem));
+    return `${plural(copy.tables.length, 'table')} as of ${utcMinuteText(copy.as_of)}`;
   });
   const hint = 'Correct `backup.databases` in cluster.yaml.';
-  run.problems.push(...task.absent.map(name => notCopied({ name }, 'the cluster has none of this name', hint).problem));
+  run.problems.push(
+    ...task.absent.map(name => notCopiedError({ name }, 'the cluster has none of this name', hint).problem),
+  );
   const missing = [...task.databases.map(({ name }) => name), ...task.absent].flatMap(name => {
     const why = run.problems.findLast(({ step }) => step === `back up ${name}`)?.message ?? '';
     return copies.get(name)?.missing ?? [{ what: name, why }];
@@ -154,27 +176,37 @@ async function copyAll(run: BucketRun, { task, copier }: Work): Promise<{ copies
   return { copies, missing };
 }
 
-async function conclude(run: BucketRun, work: Work, copies: Copies, missing: readonly Missing[]): Promise<Backup> {
+async function saveMetadataAndManifest(
+  run: BucketRun,
+  work: BackupInProgress,
+  copies: Copies,
+  missing: readonly MissingData[],
+): Promise<Backup> {
   const { task, repository, note, saveMetadata } = work;
-  let saved: Pick<Manifest, 'metadata'> = {};
-  await run.each([METADATA], 'E_METADATA', async () => {
+  let saved: Pick<BackupManifest, 'metadata'> = {};
+  await run.runSteps([METADATA_STEP], 'E_METADATA', async () => {
     const metadata = await saveMetadata();
     saved = { metadata };
     return `image ${metadata.image} of ${metadata.host}, encrypted`;
   });
   const { chosen } = task;
-  return concludeBackup(run, { name: note.name, repository, missing, ...saved, ...(chosen && { chosen }) }, copies);
+  return finalizeBackup(run, { name: note.name, repository, missing, ...saved, ...(chosen && { chosen }) }, copies);
 }
 
 /** Whether the resumed backup is too old, or lacks tables that exist now, so that a new one is needed too. */
-async function isOutdated(run: BucketRun, earlier: Unfinished, { databases }: Task, copies: Copies): Promise<boolean> {
-  if (run.started.getTime() - begunIn(earlier).getTime() > FRESH_MS) return true;
+async function isOutdated(
+  run: BucketRun,
+  earlier: UnfinishedBackup,
+  { databases }: BackupScope,
+  copies: Copies,
+): Promise<boolean> {
+  if (run.started.getTime() - backupStartTime(earlier).getTime() > FRESH_MS) return true;
   for (const database of databases) {
     const copy = copies.get(database.name);
     if (copy?.resumed !== true) continue;
     const isKnown = (table: string): boolean =>
       copy.tables.includes(table) || copy.missing.some(({ what }) => what === `${database.name}.${table}`);
-    if (!(await tablesOf(run.connected.sql, database)).every(isKnown)) return true;
+    if (!(await readDataTableNames(run.connected.sql, database)).every(isKnown)) return true;
   }
   return false;
 }
@@ -187,28 +219,31 @@ async function backUpAgain(run: BucketRun, repository: string): Promise<void> {
   // Hours may have passed, and `observe` ends the connection of this session.
   run.connected.sql.close();
   await run.observe();
-  const task = await readTask(run);
-  const work = await begin(run, task, repository, null);
-  const hasEnded = await work.copier.endsBy(new Date(run.started.getTime() + STAY_MS));
-  if (hasEnded) await complete(run, work, await plan(run, task));
+  const task = await readBackupScope(run);
+  const work = await beginBackup(run, task, repository, null);
+  const hasEnded = await work.copier.waitUntil(new Date(run.started.getTime() + MAX_RUN_MS));
+  if (hasEnded) await completeBackup(run, work, await planBackup(run, task));
   else run.notes.push(`StarRocks is copying the next backup, ${work.note.name}. The next run completes it.`);
 }
 
-const METADATA = { title: 'back up the metadata of the FEs', reason: 'BEs cannot read their data without it' };
-const PROOF = { title: 'prove the backup', reason: 'the last proof will be too old' };
+const METADATA_STEP = { title: 'back up the metadata of the FEs', reason: 'BEs cannot read their data without it' };
+const PROOF_STEP = { title: 'prove the backup', reason: 'the last proof will be too old' };
 
 /** Whether this backup must be proved, because the last proof will be too old by the time of the next backup. */
 function needsProof({ desired }: RunOptions, before: readonly Backup[], now: Date): boolean {
   const { backup } = desired.cluster;
   const last = before.find(({ proven }) => proven);
   if (backup === undefined || last === undefined) return true;
-  return now.getTime() - begunIn(last).getTime() > 1000 * (periodSeconds(backup.prove) - periodSeconds(backup.every));
+  return (
+    now.getTime() - backupStartTime(last).getTime() >
+    1000 * (backupPeriodSeconds(backup.prove) - backupPeriodSeconds(backup.every))
+  );
 }
 
 /** A proof that cannot be run does not fail the backup; the next backup tries again. */
-async function proveNew(run: BucketRun, manifest: Backup): Promise<string> {
+async function proveNewBackup(run: BucketRun, manifest: Backup): Promise<string> {
   try {
-    return await prove(run, manifest, manifest.repository);
+    return await proveBackup(run, manifest, manifest.repository);
   } catch (error) {
     if (!(error instanceof DeployError) || run.options.signal.aborted) throw error;
     run.notes.push(error.problem.message);
@@ -216,10 +251,10 @@ async function proveNew(run: BucketRun, manifest: Backup): Promise<string> {
   }
 }
 
-const withoutTable = ({ what, why }: Missing): Problem =>
-  problem({
+const missingTableProblem = ({ what, why }: MissingData): Problem =>
+  makeProblem({
     code: 'E_BACKUP',
     step: 'backup',
     message: `The table ${what} is not in the backup: ${why}.`,
-    hint: hintFor(why),
+    hint: notCopiedHint(why),
   });

@@ -1,40 +1,40 @@
-import { DeployError, type Problem, problem } from '../error.ts';
+import { DeployError, makeProblem, type Problem } from '../error.ts';
 import type { RunReport } from '../report/run-report.ts';
-import { checkNoChoice } from '../run/chosen-hosts.ts';
-import { firstWorld } from '../run/fleet.ts';
-import { carriedOut, leave } from '../run/frame.ts';
+import { rejectHostSelection } from '../run/chosen-hosts.ts';
+import { initialWorld } from '../run/fleet.ts';
+import { closeMachines, runWithGracePeriod } from '../run/frame.ts';
 import { lockHosts } from '../run/lock.ts';
-import { runReport } from '../run/make-report.ts';
-import { OwnSteps } from '../run/own-steps.ts';
-import { newState, type RunOptions } from '../run/run-state.ts';
-import { prepare } from '../run/start.ts';
+import { buildRunReport } from '../run/make-report.ts';
+import { TaskSteps } from '../run/own-steps.ts';
+import { newRunState, type RunOptions } from '../run/run-state.ts';
+import { prepareRun } from '../run/start.ts';
 import { unreachedProblems } from '../run/unreached-problems.ts';
 import { redactData } from '../safe-text/redact.ts';
-import { checkLogging, makeRepository } from '../starrocks/backup/backup-repository.ts';
-import type { Pace } from '../starrocks/backup/copy-database.ts';
+import { checkKeysStayOutOfLogs, recreateRepository } from '../starrocks/backup/backup-repository.ts';
+import type { JobPolling } from '../starrocks/backup/copy-database.ts';
 import { type Backup, repositoryName } from '../starrocks/backup/manifest.ts';
-import type { ToRestore } from '../starrocks/backup/restore-database.ts';
-import { type ClusterIdentity, identityOf, withOwners } from '../starrocks/backup/whose-backup.ts';
+import type { RestoreContext } from '../starrocks/backup/restore-database.ts';
+import { type ClusterIdentity, clusterIdentity, markForeignBackups } from '../starrocks/backup/whose-backup.ts';
 import { sqlName } from '../starrocks/quoting.ts';
-import { tryStorage } from '../starrocks/try-storage.ts';
-import { bytes } from '../world/gates.ts';
+import { checkStorage } from '../starrocks/try-storage.ts';
+import { parseShownBytes } from '../world/gates.ts';
 import { type BackendRow, type ClusterRows, unknown } from '../world/world.ts';
-import { Connected } from './connected.ts';
+import { BackupConnections } from './connected.ts';
 
 /** StarRocks retries failed uploads for a day, and shows the errors only in the job's row. */
-const PACE: Pace = { pollMs: 3000, stillMs: 600_000 };
+const PACE: JobPolling = { pollMs: 3000, stillMs: 600_000 };
 
 /** Tests replace these. */
-export interface Means {
-  readonly pace?: Pace;
-  readonly connected?: Connected;
+export interface BucketRunOverrides {
+  readonly pace?: JobPolling;
+  readonly connected?: BackupConnections;
 }
 
 /** The state and the shared steps of a backup, a proof or a restore. */
 export class BucketRun {
   readonly options: RunOptions;
-  readonly connected: Connected;
-  readonly pace: Pace;
+  readonly connected: BackupConnections;
+  readonly pace: JobPolling;
   readonly started = new Date();
   readonly problems: Problem[] = [];
   /** Sentences for the reader of the report. */
@@ -51,12 +51,15 @@ export class BucketRun {
   beside: string | null = null;
   /** Names of the backups whose files this run has checked. */
   readonly checked = new Set<string>();
-  readonly #steps = new OwnSteps();
+  readonly #steps = new TaskSteps();
   #rows: ClusterRows | null = null;
   /** The repository that this run has made for the backups of another cluster. */
   #borrowed: string | null = null;
 
-  constructor(options: RunOptions, { pace = PACE, connected = new Connected(options) }: Means = {}) {
+  constructor(
+    options: RunOptions,
+    { pace = PACE, connected = new BackupConnections(options) }: BucketRunOverrides = {},
+  ) {
     this.options = options;
     this.connected = connected;
     this.pace = pace;
@@ -70,14 +73,14 @@ export class BucketRun {
     const { signal, secrets, dryRun } = this.options;
     const { machines, sql } = this.connected;
     try {
-      await carriedOut(signal, work, problem(interrupted), one => this.problems.push(one));
+      await runWithGracePeriod(signal, work, makeProblem(interrupted), one => this.problems.push(one));
       await this.#forgetSource();
       const { started, problems, advice, headline, question, beside } = this;
       const ended = this.#steps.outcome(problems, dryRun ? 'differs' : 'changed');
       const isUndone = ended === 'changed' && this.undone.length > 0;
       const outcome = isUndone ? 'differs' : ended;
       const notes = [...this.undone, ...this.notes];
-      const report = runReport(this.options, machines, { ...newState(), started, problems, notes, advice });
+      const report = buildRunReport(this.options, machines, { ...newRunState(), started, problems, notes, advice });
       const own = { outcome, headline, ...(question !== null && { question }), ...(beside !== null && { beside }) };
       return redactData(
         { ...report, ...own, ...(isUndone && { undone: true as const }), steps: this.#steps.all, hosts: [] },
@@ -85,7 +88,7 @@ export class BucketRun {
       );
     } finally {
       sql.close();
-      await leave(machines, signal);
+      await closeMachines(machines, signal);
     }
   }
 
@@ -106,7 +109,7 @@ export class BucketRun {
   }
 
   /** Runs one planned step for each item. A step that fails with `code` is recorded, and the other steps still run. */
-  async each<T>(all: readonly T[], code: Problem['code'], work: (one: T) => Promise<string>): Promise<void> {
+  async runSteps<T>(all: readonly T[], code: Problem['code'], work: (one: T) => Promise<string>): Promise<void> {
     for (const one of all) {
       try {
         await this.#steps.next(() => work(one));
@@ -126,10 +129,10 @@ export class BucketRun {
     const { connected, options } = this;
     const { machines, settings } = connected;
     await connected.connect();
-    const rows = await machines.live.rows({ hosts: connected.hosts, cluster: unknown('not asked yet') });
+    const rows = await machines.live.readRows({ hosts: connected.hosts, cluster: unknown('not asked yet') });
     if (rows.known) {
       this.#rows = rows.value;
-      checkLogging(this.release, settings);
+      checkKeysStayOutOfLogs(this.release, settings);
       return rows.value;
     }
     const [first] = machines.live.frontends().length === 0 ? unreachedProblems(machines.unreached, null) : [];
@@ -151,18 +154,18 @@ export class BucketRun {
     // A restore has read the bucket already, and needs no write access.
     if (mode !== 'restore') await this.tryBucket();
     const name = repositoryName(source?.cluster ?? desired.cluster.cluster);
-    await this.underLock(() => makeRepository(sql, name, settings, bucket.isByPath));
+    await this.underLock(() => recreateRepository(sql, name, settings, bucket.isByPath));
     if (source !== undefined) this.#borrowed = name;
     return name;
   }
 
   /** Returns the backups in the bucket, the newest first; those of other clusters are marked. */
   async backups(): Promise<Backup[]> {
-    return withOwners(await this.connected.bucket.backups(), this.identity);
+    return markForeignBackups(await this.connected.bucket.backups(), this.identity);
   }
 
   get identity(): ClusterIdentity {
-    return identityOf(this.#rows?.frontends ?? null, this.connected.hosts);
+    return clusterIdentity(this.#rows?.frontends ?? null, this.connected.hosts);
   }
 
   /** ClusterId of SHOW FRONTENDS; '' before `observe`. */
@@ -171,12 +174,12 @@ export class BucketRun {
   }
 
   /** Whether the run reads the backups of another cluster, and so writes nothing into the bucket. */
-  get onlyReads(): boolean {
+  get isReadOnly(): boolean {
     return this.options.source !== undefined;
   }
 
   /** The number of live BEs that can hold replicas. */
-  get ableBackends(): number {
+  get storingBackendCount(): number {
     return this.#holders().length;
   }
 
@@ -186,7 +189,7 @@ export class BucketRun {
     this.doing('trying the bucket');
     const [ask] = machines.live.frontends();
     const timeoutMs = this.options.desired.cluster.timeouts.query * 1000;
-    if (ask !== undefined) await tryStorage(ask, settings, { key: 'backup', timeoutMs });
+    if (ask !== undefined) await checkStorage(ask, settings, { key: 'backup', timeoutMs });
   }
 
   /** @param name of the object in the bucket */
@@ -195,12 +198,12 @@ export class BucketRun {
   }
 
   /** Returns the connections and settings that a restore needs. */
-  toRestore(repository: string): ToRestore {
+  restoreContext(repository: string): RestoreContext {
     const { connected, options, pace } = this;
     return {
       ...{ repository, pace, sql: connected.sql, signal: options.signal },
       // By default StarRocks asks for three replicas, even if there are fewer BEs.
-      replicas: Math.max(1, Math.min(options.desired.cluster.default_replication_num, this.ableBackends)),
+      replicas: Math.max(1, Math.min(options.desired.cluster.default_replication_num, this.storingBackendCount)),
       doing: what => this.doing(what),
       underLock: work => this.underLock(work),
     };
@@ -214,7 +217,7 @@ export class BucketRun {
 
   /** Free space of the fullest BE. */
   get freeBytes(): number {
-    return Math.min(...this.#holders().map(({ raw }) => bytes(raw['AvailCapacity'] ?? '') ?? 0));
+    return Math.min(...this.#holders().map(({ raw }) => parseShownBytes(raw['AvailCapacity'] ?? '') ?? 0));
   }
 
   /** The interval between the heartbeats of a run that proves a backup. */
@@ -234,7 +237,7 @@ export class BucketRun {
   async underLock<T>(work: () => Promise<T>, touched: readonly string[] = []): Promise<T> {
     const { connected, options } = this;
     const { machines } = connected;
-    const lock = () => lockHosts(options, machines, firstWorld(connected.hosts, this.#rows), touched);
+    const lock = () => lockHosts(options, machines, initialWorld(connected.hosts, this.#rows), touched);
     try {
       await lock().catch(async error => {
         if (!(error instanceof DeployError) || /^E_(LOCKED|NO_MAJORITY)$/.test(error.problem.code)) throw error;
@@ -257,14 +260,17 @@ const BEFORE_LOCK = {
 } as const;
 
 /** Formats an ISO time as `2026-12-24 01:00 UTC`. */
-export const timeText = (iso: string): string => `${iso.slice(0, 16).replace('T', ' ')} UTC`;
+export const utcMinuteText = (iso: string): string => `${iso.slice(0, 16).replace('T', ' ')} UTC`;
 
 /**
  * Prepares a run that always covers the whole cluster, and rejects a choice of hosts.
  * @throws DeployError for a problem that a person must fix first
  */
-export async function prepareForAll(what: string, ...asked: Parameters<typeof prepare>): Promise<RunOptions> {
+export async function prepareWholeClusterRun(
+  what: string,
+  ...asked: Parameters<typeof prepareRun>
+): Promise<RunOptions> {
   const [input] = asked;
-  checkNoChoice(input, `${what} is of the whole cluster, and not of some hosts.`);
-  return prepare(...asked);
+  rejectHostSelection(input, `${what} is of the whole cluster, and not of some hosts.`);
+  return prepareRun(...asked);
 }

@@ -1,13 +1,19 @@
-import { plural, someNames } from '#compiler/diagnostics/counted.ts';
-import { DeployError, problem } from '../error.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/counted.ts';
+import { DeployError, makeProblem } from '../error.ts';
 import { Semaphore } from '../semaphore.ts';
-import { checkFolder, checkSnapshot } from '../starrocks/backup/check-files.ts';
-import { type Backup, type Damage, type Loss, type Manifest, OBJECTS } from '../starrocks/backup/manifest.ts';
+import { checkBackupFolder, checkSnapshotFiles } from '../starrocks/backup/check-files.ts';
+import {
+  BACKUP_OBJECTS,
+  type Backup,
+  type BackupDamage,
+  type BackupManifest,
+  type FileLoss,
+} from '../starrocks/backup/manifest.ts';
 import type { BucketRun } from './bucket-run.ts';
-import { tellPrometheus } from './tell-prometheus.ts';
+import { publishBackupMetrics } from './tell-prometheus.ts';
 
 /** Snapshots that are listed at the same time. */
-const AT_ONCE = 4;
+const PARALLEL_LISTINGS = 4;
 
 /** The faults that a check has found in a backup. */
 interface Faults {
@@ -18,18 +24,18 @@ interface Faults {
 }
 
 /** @param wanted the tables to check, by database; null for a whole database */
-async function faultsOf(
+async function findFaults(
   run: BucketRun,
-  backup: Manifest,
+  backup: BackupManifest,
   wanted: ReadonlyMap<string, readonly string[] | null>,
 ): Promise<Faults> {
   const { bucket } = run.connected;
   run.doing(`checking the files of the backup ${backup.name}`);
-  const gate = new Semaphore(AT_ONCE);
+  const gate = new Semaphore(PARALLEL_LISTINGS);
   const check = async (database: string, tables: readonly string[] | null): Promise<Faults> => {
     const { snapshot = '', files } = backup.databases[database] ?? {};
     if (files === undefined) return { data: [], others: [] };
-    const { losses, unread } = await checkSnapshot({ bucket, backup: backup.name, snapshot }, files, tables);
+    const { losses, unread } = await checkSnapshotFiles({ bucket, backup: backup.name, snapshot }, files, tables);
     const data = losses.map(loss => ({ of: loss.table === null ? database : `${database}.${loss.table}`, loss }));
     return {
       data: data.map(({ of, loss }) => ({ of, why: lossText(of, loss) })),
@@ -39,18 +45,18 @@ async function faultsOf(
   const all = await Promise.all([...wanted].map(([database, tables]) => gate.run(() => check(database, tables))));
   return {
     data: all.flatMap(({ data }) => data),
-    others: [...all.flatMap(({ others }) => others), ...(await checkFolder(bucket, backup))],
+    others: [...all.flatMap(({ others }) => others), ...(await checkBackupFolder(bucket, backup))],
   };
 }
 
-const lossText = (of: string, { count, first }: Loss): string =>
+const lossText = (of: string, { count, first }: FileLoss): string =>
   count === 1 ? `in ${of}, ${first}` : `in ${of}, ${first}, and ${count - 1} more`;
 
-function textOf({ data, others }: Faults): string | null {
+function faultsText({ data, others }: Faults): string | null {
   const [first, ...rest] = [...data.map(({ why }) => why), ...others];
   if (first === undefined) return null;
   const more = [...new Set(data.slice(1).map(({ of }) => of))];
-  if (more.length > 0) return `${first}; ${someNames(more, 3)} ${more.length === 1 ? 'lacks' : 'lack'} files too`;
+  if (more.length > 0) return `${first}; ${abbreviateList(more, 3)} ${more.length === 1 ? 'lacks' : 'lack'} files too`;
   return rest.length === 0 ? first : `${first}, beside ${plural(rest.length, 'other fault')}`;
 }
 
@@ -59,15 +65,15 @@ function textOf({ data, others }: Faults): string | null {
  * added to the run's problems.
  * @returns the backup with its current damage
  */
-export async function checkBackup(run: BucketRun, backup: Backup): Promise<Backup> {
+export async function checkBackupFiles(run: BucketRun, backup: Backup): Promise<Backup> {
   const { damaged: before, ...sound } = backup;
   const { name, databases, objects } = backup;
   if (objects === undefined || before?.by === 'restore') return backup;
   const { bucket } = run.connected;
-  const why = textOf(await faultsOf(run, backup, new Map(Object.keys(databases).map(one => [one, null]))));
+  const why = faultsText(await findFaults(run, backup, new Map(Object.keys(databases).map(one => [one, null]))));
   if (why === null) {
     if (before?.by !== 'check') return sound;
-    await bucket.remove(`${name}/${OBJECTS.damaged}`);
+    await bucket.remove(`${name}/${BACKUP_OBJECTS.damaged}`);
     run.advice.push(`The backup ${name} has all its files again.`);
     return sound;
   }
@@ -75,18 +81,18 @@ export async function checkBackup(run: BucketRun, backup: Backup): Promise<Backu
   // Another run may have deleted it meanwhile.
   if ((await bucket.manifestOf(name)).manifest === null) return { ...backup, damaged };
   if (why !== before?.why || before.by !== 'check') {
-    const hint = `It no longer counts, and older backups stay in its place. ${LOOK}`;
+    const hint = `It no longer counts, and older backups stay in its place. ${LIFECYCLE_HINT}`;
     const message = `The backup ${name} is damaged: ${why}.`;
-    run.problems.push(problem({ code: 'E_ROWS_LOST', step: 'check', message, hint }));
-    await mark(run, name, damaged);
+    run.problems.push(makeProblem({ code: 'E_ROWS_LOST', step: 'check', message, hint }));
+    await writeDamageMark(run, name, damaged);
   }
   return { ...backup, damaged };
 }
 
-const LOOK = 'Look for a lifecycle rule of the bucket, or for somebody else who deletes or writes there.';
+const LIFECYCLE_HINT = 'Look for a lifecycle rule of the bucket, or for somebody else who deletes or writes there.';
 
 /** The part of a backup that one RESTORE reads. */
-interface Needed {
+interface NeededTables {
   /** The database in the backup. */
   readonly from: string;
   readonly tables: readonly { readonly from: string }[];
@@ -99,25 +105,26 @@ interface Needed {
  */
 export async function checkBeforeRestore(
   run: BucketRun,
-  backup: Manifest & Partial<Backup>,
-  plan: readonly Needed[],
+  backup: BackupManifest & Partial<Backup>,
+  plan: readonly NeededTables[],
 ): Promise<void> {
   const { name, damaged } = backup;
-  const tablesOf = ({ from, tables }: Needed): string[] | null =>
+  const tablesOf = ({ from, tables }: NeededTables): string[] | null =>
     tables.length === backup.databases[from]?.tables.length ? null : tables.map(table => table.from);
-  const faults = await faultsOf(run, backup, new Map(plan.map(one => [one.from, tablesOf(one)])));
-  const why = textOf(faults);
-  if (why !== null && (damaged === undefined || damaged.by === 'manifest')) await mark(run, name, { why, by: 'check' });
+  const faults = await findFaults(run, backup, new Map(plan.map(one => [one.from, tablesOf(one)])));
+  const why = faultsText(faults);
+  if (why !== null && (damaged === undefined || damaged.by === 'manifest'))
+    await writeDamageMark(run, name, { why, by: 'check' });
   const [lost] = faults.data;
   if (lost !== undefined) {
     throw new DeployError({
       code: 'E_ROWS_LOST',
       step: 'check',
       message: `Nothing was restored, because the backup ${name} is damaged: ${why}.`,
-      hint: `${await otherBackupHint(run, backup, lost.of)} ${LOOK}`,
+      hint: `${await otherBackupHint(run, backup, lost.of)} ${LIFECYCLE_HINT}`,
     });
   }
-  if (why !== null) run.undone.push(`The backup ${name} is damaged: ${why}. ${LOOK}`);
+  if (why !== null) run.undone.push(`The backup ${name} is damaged: ${why}. ${LIFECYCLE_HINT}`);
   else if (damaged !== undefined) run.notes.push(`The backup ${name} is marked as damaged: ${damaged.why}.`);
 }
 
@@ -125,7 +132,7 @@ export async function checkBeforeRestore(
  * Returns a sentence that names the newest other backup of the same cluster that has a table or a database.
  * @param what `sales.orders` or `sales`
  */
-export async function otherBackupHint(run: BucketRun, backup: Manifest, what: string): Promise<string> {
+export async function otherBackupHint(run: BucketRun, backup: BackupManifest, what: string): Promise<string> {
   const has = ({ databases }: Backup): boolean =>
     Object.entries(databases).some(([name, { tables }]) => name === what || tables.some(t => `${name}.${t}` === what));
   const others = (await run.backups()).filter(one => one.name !== backup.name && one.damaged === undefined && has(one));
@@ -141,17 +148,17 @@ export async function otherBackupHint(run: BucketRun, backup: Manifest, what: st
  * @param why a clause
  */
 export const markDamaged = (run: BucketRun, name: string, why: string): Promise<void> =>
-  mark(run, name, { why, by: 'restore' });
+  writeDamageMark(run, name, { why, by: 'restore' });
 
 /** If the bucket refuses the write, the report gets a note. */
-async function mark(run: BucketRun, name: string, damage: Damage): Promise<void> {
-  if (run.onlyReads || run.options.dryRun) return;
+async function writeDamageMark(run: BucketRun, name: string, damage: BackupDamage): Promise<void> {
+  if (run.isReadOnly || run.options.dryRun) return;
   try {
-    await run.writeJson(`${name}/${OBJECTS.damaged}`, { format: 1, at: new Date().toISOString(), ...damage });
+    await run.writeJson(`${name}/${BACKUP_OBJECTS.damaged}`, { format: 1, at: new Date().toISOString(), ...damage });
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
     run.notes.push(`The bucket does not know yet that the backup ${name} is damaged. ${error.problem.message}`);
     return;
   }
-  await tellPrometheus(run);
+  await publishBackupMetrics(run);
 }

@@ -1,7 +1,7 @@
-import { someNames } from '#compiler/diagnostics/counted.ts';
+import { abbreviateList } from '#compiler/diagnostics/counted.ts';
 import { DeployError } from '../error.ts';
-import { covers } from '../starrocks/backup/chosen-databases.ts';
-import { type Backup, isLost } from '../starrocks/backup/manifest.ts';
+import { coversDatabases } from '../starrocks/backup/chosen-databases.ts';
+import { type Backup, isManifestLost } from '../starrocks/backup/manifest.ts';
 import type { BucketRun } from './bucket-run.ts';
 
 /**
@@ -16,26 +16,27 @@ export async function chooseBackup(run: BucketRun, from: string, among?: (one: B
   const { source, desired, databases } = run.options;
   const all = await run.backups();
   const whole = all.find(({ cluster_snapshot: path }) => path !== undefined);
-  if (whole !== undefined) throw onlyByStarRocks(whole);
+  if (whole !== undefined) throw onlyClusterSnapshotError(whole);
   const name = source?.name ?? from;
   const wanted = databases ?? (source === undefined ? desired.cluster.backup?.databases : undefined);
   // After the loss of a cluster, a scheduled run may have backed up its empty replacement.
   const withData = all.filter(one => Object.keys(one.databases).length > 0);
-  const fitting = among === undefined ? withData.filter(one => covers(one.chosen, wanted)) : all.filter(among);
-  const found = name === '' ? newest(fitting.length > 0 ? fitting : withData) : all.find(one => one.name === name);
-  if (found === undefined) throw notThere(run, name);
-  const lost = all.slice(0, all.indexOf(found)).find(isLost);
+  const fitting = among === undefined ? withData.filter(one => coversDatabases(one.chosen, wanted)) : all.filter(among);
+  const found =
+    name === '' ? newestBackup(fitting.length > 0 ? fitting : withData) : all.find(one => one.name === name);
+  if (found === undefined) throw noSuchBackupError(run, name);
+  const lost = all.slice(0, all.indexOf(found)).find(isManifestLost);
   if (lost !== undefined && name === '') run.undone.push(`The newer backup ${lost.name} has lost its manifest.`);
   if (found.foreign === true && source === undefined)
     run.notes.push(
       `Another cluster of this name, or an earlier one on these machines, has made the backup ${found.name}.`,
     );
-  if (among === undefined && !covers(found.chosen, wanted))
-    run.undone.push(`The backup ${found.name} was made of ${someNames(found.chosen ?? [], 5)} only.`);
+  if (among === undefined && !coversDatabases(found.chosen, wanted))
+    run.undone.push(`The backup ${found.name} was made of ${abbreviateList(found.chosen ?? [], 5)} only.`);
   return found;
 }
 
-function newest(all: readonly Backup[]): Backup | undefined {
+function newestBackup(all: readonly Backup[]): Backup | undefined {
   const own = all.find(one => one.foreign !== true);
   if (own !== undefined) return own;
   const ids = [...new Set(all.flatMap(({ cluster_id: id }) => id ?? []))];
@@ -48,7 +49,7 @@ function newest(all: readonly Backup[]): Backup | undefined {
   });
 }
 
-function notThere({ options: { source } }: BucketRun, name: string): DeployError {
+function noSuchBackupError({ options: { source } }: BucketRun, name: string): DeployError {
   const of = source === undefined ? 'this cluster' : source.cluster;
   return new DeployError({
     code: 'E_RESTORE',
@@ -60,7 +61,7 @@ function notThere({ options: { source } }: BucketRun, name: string): DeployError
   });
 }
 
-const onlyByStarRocks = ({ cluster_snapshot: path }: Backup): DeployError =>
+const onlyClusterSnapshotError = ({ cluster_snapshot: path }: Backup): DeployError =>
   new DeployError({
     code: 'E_RESTORE',
     message: `The data of this cluster is on object storage, so there is only a snapshot of the whole cluster, in ${path}.`,

@@ -1,19 +1,19 @@
 import { plural } from '#compiler/diagnostics/counted.ts';
 import { DeployError } from '../error.ts';
-import { surplus } from '../starrocks/backup/surplus.ts';
-import { runningBackups } from '../starrocks/backup-jobs.ts';
+import { surplusBackups } from '../starrocks/backup/surplus.ts';
+import { countRunningBackups } from '../starrocks/backup-jobs.ts';
 import type { BucketRun } from './bucket-run.ts';
 
 /** Deletes the backups beyond `keep`. A failure does not affect the new backup, and the next run tries again. */
-export async function deleteOld(run: BucketRun, keep: number): Promise<void> {
+export async function deleteOldBackups(run: BucketRun, keep: number): Promise<void> {
   const { bucket, sql } = run.connected;
   run.doing('deleting old backups');
   try {
-    if (surplus(await run.backups(), keep).length > 0) {
+    if (surplusBackups(await run.backups(), keep).length > 0) {
       await run.underLock(async () => {
         // Another run may be restoring one of them, or resuming one of their snapshots.
-        if ((await runningBackups(sql)).size > 0) throw new DeployError(BUSY);
-        const old = surplus(await run.backups(), keep);
+        if ((await countRunningBackups(sql)).size > 0) throw new DeployError(BUSY);
+        const old = surplusBackups(await run.backups(), keep);
         for (const one of old) await bucket.retire(one);
         run.advice.push(`${plural(old.length, 'old backup was', 'old backups were')} deleted.`);
       });

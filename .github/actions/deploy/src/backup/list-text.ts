@@ -1,47 +1,53 @@
-import { plural, someNames } from '#compiler/diagnostics/counted.ts';
-import { wrapped } from '../report/wrapped.ts';
-import { visible } from '../safe-text/visible.ts';
-import { type Backup, begunIn } from '../starrocks/backup/manifest.ts';
-import { timeText } from './bucket-run.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/counted.ts';
+import { wrapText } from '../report/wrapped.ts';
+import { visibleText } from '../safe-text/visible.ts';
+import { type Backup, backupStartTime } from '../starrocks/backup/manifest.ts';
+import { utcMinuteText } from './bucket-run.ts';
 
 /** Returns a line for each backup with its start time, name and contents, followed by remarks such as damage. */
-export function listText(backups: readonly Backup[]): string {
+export function backupListText(backups: readonly Backup[]): string {
   if (backups.length === 0) return 'The bucket has no backup of this cluster. `npm run backup` makes one.';
-  return backups.flatMap(one => [line(one), ...remarks(one).flatMap(text => wrapped(visible(text), 2))]).join('\n');
+  return backups
+    .flatMap(one => [backupLine(one), ...remarks(one).flatMap(text => wrapText(visibleText(text), 2))])
+    .join('\n');
 }
 
-const NAMED = 8;
+const MAX_LISTED_DATABASES = 8;
 
 /**
  * Returns the list of backups, the contents of one of them, and the commands that restore it.
  * @param from the value of `--from`; '' for the newest
  */
-export function contentText(backups: readonly Backup[], from: string): string {
+export function backupContentsText(backups: readonly Backup[], from: string): string {
   const newest = backups.find(one => one.foreign !== true) ?? backups[0];
   const chosen = backups.find(({ name }) => from.includes(name)) ?? (/^$|\//.test(from) ? newest : undefined);
-  if (chosen === undefined) return listText(backups);
+  if (chosen === undefined) return backupListText(backups);
   const databases = Object.entries(chosen.databases);
   const [database = 'sales', { tables = [] } = {}] = databases[0] ?? [];
   return [
-    listText(backups),
+    backupListText(backups),
     '',
     `${chosen.name} holds:`,
-    ...databases.slice(0, NAMED).map(([name, { tables: all }]) => visible(`  ${name}: ${someNames(all, 5)}`)),
-    ...(databases.length > NAMED ? [`  and ${plural(databases.length - NAMED, 'more database')}`] : []),
+    ...databases
+      .slice(0, MAX_LISTED_DATABASES)
+      .map(([name, { tables: all }]) => visibleText(`  ${name}: ${abbreviateList(all, 5)}`)),
+    ...(databases.length > MAX_LISTED_DATABASES
+      ? [`  and ${plural(databases.length - MAX_LISTED_DATABASES, 'more database')}`]
+      : []),
     '',
-    visible(`To bring a table back:  npm run restore -- ${database}.${tables[0] ?? 'orders'}`),
-    visible(`A database:             npm run restore -- ${database}`),
+    visibleText(`To bring a table back:  npm run restore -- ${database}.${tables[0] ?? 'orders'}`),
+    visibleText(`A database:             npm run restore -- ${database}`),
     'Everything, on an empty cluster:  npm run restore -- all',
-    ...(from === '' ? [] : [visible(`Each with:  --from ${from}`)]),
+    ...(from === '' ? [] : [visibleText(`Each with:  --from ${from}`)]),
   ].join('\n');
 }
 
-function line({ name, databases, proven, damaged, cluster_snapshot: path }: Backup): string {
-  const time = timeText(begunIn({ name }).toISOString());
-  if (path !== undefined) return visible(`${time}  the whole cluster, in ${path}`);
+function backupLine({ name, databases, proven, damaged, cluster_snapshot: path }: Backup): string {
+  const time = utcMinuteText(backupStartTime({ name }).toISOString());
+  if (path !== undefined) return visibleText(`${time}  the whole cluster, in ${path}`);
   const tables = Object.values(databases).flatMap(one => one.tables);
   const holds = `${plural(Object.keys(databases).length, 'database')}, ${plural(tables.length, 'table')}`;
-  return visible(`${time}  ${name}  ${holds}${proven && damaged === undefined ? ', proven' : ''}`);
+  return visibleText(`${time}  ${name}  ${holds}${proven && damaged === undefined ? ', proven' : ''}`);
 }
 
 const remarks = ({ damaged, missing, chosen, foreign, cluster_id: id }: Backup): string[] => [

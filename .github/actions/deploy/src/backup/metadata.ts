@@ -1,21 +1,21 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../error.ts';
-import { imageFolder, readImage, writeImage } from '../machine/metadata-image.ts';
-import { INTERRUPTED } from '../starrocks/backup/copy-database.ts';
-import { begunIn, OBJECTS, type SavedMetadata } from '../starrocks/backup/manifest.ts';
-import { type Place, seal, unseal } from '../starrocks/backup/sealed-archive.ts';
-import { keysOf } from '../starrocks/object-storage.ts';
-import { clause, SqlFailure } from '../starrocks/sql-failure.ts';
+import { readMetadataImage, restoredMetadataFolder, writeMetadataImage } from '../machine/metadata-image.ts';
+import { BACKUP_INTERRUPTED } from '../starrocks/backup/copy-database.ts';
+import { BACKUP_OBJECTS, backupStartTime, type SavedMetadata } from '../starrocks/backup/manifest.ts';
+import { type ArchiveLocation, downloadDecrypted, uploadEncrypted } from '../starrocks/backup/sealed-archive.ts';
+import { storageKeysOf } from '../starrocks/object-storage.ts';
+import { SqlFailure, starrocksMessageClause } from '../starrocks/sql-failure.ts';
 import type { World } from '../world/world.ts';
-import { type BucketRun, timeText } from './bucket-run.ts';
+import { type BucketRun, utcMinuteText } from './bucket-run.ts';
 import { chooseBackup } from './chosen-backup.ts';
 
 /** The image holds password hashes and the keys of catalogs, so it is encrypted against other readers of the bucket. */
-function placeOf({ connected: { bucket, settings } }: BucketRun, backup: string): Place {
-  const key = keysOf(settings)?.secretAccessKey;
-  if (key === undefined) throw notSaved('this run has no secret key of the bucket to encrypt it with');
-  return { bucket, name: `${backup}/${OBJECTS.metadata}`, key };
+function archiveLocation({ connected: { bucket, settings } }: BucketRun, backup: string): ArchiveLocation {
+  const key = storageKeysOf(settings)?.secretAccessKey;
+  if (key === undefined) throw metadataNotSavedError('this run has no secret key of the bucket to encrypt it with');
+  return { bucket, name: `${backup}/${BACKUP_OBJECTS.metadata}`, key };
 }
 
 const frontendsOf = ({ options }: BucketRun): CompiledHost[] =>
@@ -28,7 +28,7 @@ const imageOn = (machine: World['hosts'][string] | undefined): number =>
  * Asks StarRocks for a metadata image. StarRocks starts it up to a minute later, so the run copies data meanwhile.
  * @returns a function that waits for the image and uploads it; it throws DeployError E_METADATA or E_STORAGE
  */
-export async function beginMetadata(run: BucketRun, backup: string): Promise<() => Promise<SavedMetadata>> {
+export async function beginMetadataBackup(run: BucketRun, backup: string): Promise<() => Promise<SavedMetadata>> {
   const { sql, hosts, machines } = run.connected;
   // Take the highest number: an FE that was down may fetch the others' old image, which would look like the new one.
   const before = Math.max(...frontendsOf(run).map(({ address }) => imageOn(hosts[address])));
@@ -36,19 +36,19 @@ export async function beginMetadata(run: BucketRun, backup: string): Promise<() 
     () => null,
     error => {
       if (!(error instanceof SqlFailure)) throw error;
-      return notSaved(clause(error.message));
+      return metadataNotSavedError(starrocksMessageClause(error.message));
     },
   );
   return async () => {
     if (refusal !== null) throw refusal;
-    const { host, image } = await newImage(run, before);
+    const { host, image } = await waitForNewImage(run, before);
     run.doing('copying the metadata of the FEs');
-    const archive = readImage({ host, connection: machines.connections.reached(host.address) }, image);
-    return { host: host.address, image, ...(await seal(archive, placeOf(run, backup))) };
+    const archive = readMetadataImage({ host, connection: machines.connections.reached(host.address) }, image);
+    return { host: host.address, image, ...(await uploadEncrypted(archive, archiveLocation(run, backup))) };
   };
 }
 
-async function newImage(run: BucketRun, before: number): Promise<{ host: CompiledHost; image: number }> {
+async function waitForNewImage(run: BucketRun, before: number): Promise<{ host: CompiledHost; image: number }> {
   const { connected, options, pace } = run;
   const { image: seconds } = options.desired.cluster.timeouts;
   const end = performance.now() + seconds * 1000;
@@ -59,18 +59,19 @@ async function newImage(run: BucketRun, before: number): Promise<{ host: Compile
       if (imageOn(seen) > before) return { host, image: imageOn(seen) };
       isHeard ||= seen.known;
     }
-    if (performance.now() >= end) throw notSaved(`no FE has written a new image within ${seconds} s`, CHECKPOINTS);
+    if (performance.now() >= end)
+      throw metadataNotSavedError(`no FE has written a new image within ${seconds} s`, CHECKPOINT_HINT);
     // Connections may have broken in the hours of the copy.
     if (!isHeard) await connected.connect();
     run.doing('waiting for an image of the metadata');
     await sleep(pace.pollMs, undefined, { signal: options.signal }).catch(() => undefined);
-    if (options.signal.aborted) throw new DeployError(INTERRUPTED);
+    if (options.signal.aborted) throw new DeployError(BACKUP_INTERRUPTED);
   }
 }
 
-const CHECKPOINTS = 'Search fe.log of the FEs for "checkpoint". `timeouts.image` sets the limit.';
+const CHECKPOINT_HINT = 'Search fe.log of the FEs for "checkpoint". `timeouts.image` sets the limit.';
 
-const notSaved = (why: string, hint = 'Fix that, and run the backup again.'): DeployError =>
+const metadataNotSavedError = (why: string, hint = 'Fix that, and run the backup again.'): DeployError =>
   new DeployError({ code: 'E_METADATA', message: `The metadata of the FEs is not in the backup: ${why}.`, hint });
 
 /**
@@ -85,30 +86,32 @@ export async function fetchMetadata(run: BucketRun, from: string): Promise<void>
   await connected.connect();
   const { name, metadata } = await chooseBackup(run, from, one => one.metadata !== undefined);
   if (metadata === undefined)
-    throw refuse(`The backup ${name} has no metadata of the FEs.`, 'Name another with `--from`.');
+    throw restoreError(`The backup ${name} has no metadata of the FEs.`, 'Name another with `--from`.');
   const reached = frontendsOf(run).filter(({ address }) => connected.hosts[address]?.known === true);
   // The image names the FE that it comes from.
   const host = reached.find(({ address }) => address === metadata.host) ?? reached[0];
-  if (host === undefined) throw refuse('No machine with an FE can be reached.', 'Start one, or check its SSH server.');
-  const folder = imageFolder(host, name);
+  if (host === undefined)
+    throw restoreError('No machine with an FE can be reached.', 'Start one, or check its SSH server.');
+  const folder = restoredMetadataFolder(host, name);
   const where = `${folder} on ${host.address}`;
-  run.plan([{ title: `write ${where}`, reason: `as of ${timeText(begunIn({ name }).toISOString())}` }]);
+  run.plan([{ title: `write ${where}`, reason: `as of ${utcMinuteText(backupStartTime({ name }).toISOString())}` }]);
   run.headline = `the metadata of the backup ${name} would come back as ${where}`;
   if (options.dryRun) return;
-  await run.each([metadata], 'E_METADATA', async () => {
+  await run.runSteps([metadata], 'E_METADATA', async () => {
     run.doing('reading the metadata from the bucket');
     // The checksum is known only after the last byte, and tar runs as root: verify the archive before sending it.
-    for await (const _chunk of unseal(metadata, placeOf(run, name)));
+    for await (const _chunk of downloadDecrypted(metadata, archiveLocation(run, name)));
     const machine = { host, connection: connections.reached(host.address) };
-    await writeImage(machine, folder, unseal(metadata, placeOf(run, name)));
-    run.notes.push(DANGER);
+    await writeMetadataImage(machine, folder, downloadDecrypted(metadata, archiveLocation(run, name)));
+    run.notes.push(OLD_METADATA_WARNING);
     return `image ${metadata.image}`;
   });
   run.headline = `the metadata of the backup ${name} is in ${where}`;
   run.doing(null);
 }
 
-const DANGER =
+const OLD_METADATA_WARNING =
   'No FE uses it, and none should lead a cluster with it. BEs delete every table and partition that is newer than the backup, and StarRocks then confirms writes that it loses. The way back is an empty cluster and `npm run restore -- all`: see .github/actions/deploy/docs/restore.md#lost-metadata.';
 
-const refuse = (message: string, hint: string): DeployError => new DeployError({ code: 'E_RESTORE', message, hint });
+const restoreError = (message: string, hint: string): DeployError =>
+  new DeployError({ code: 'E_RESTORE', message, hint });

@@ -1,20 +1,20 @@
 import { plural } from '#compiler/diagnostics/counted.ts';
-import { DeployError, problem } from '../error.ts';
-import { chooseSample, type Sample } from '../starrocks/backup/choose-sample.ts';
-import { sameValues } from '../starrocks/backup/compare-values.ts';
-import { type Backup, type Manifest, OBJECTS } from '../starrocks/backup/manifest.ts';
-import { type Partitions, readPartitions } from '../starrocks/backup/partitions.ts';
-import { inProofDatabase, removeLeftProofs } from '../starrocks/backup/proof-database.ts';
-import { type Restored, restoreDatabase } from '../starrocks/backup/restore-database.ts';
-import { type Counted, isUnchanged, type RowCounts } from '../starrocks/backup/row-counts.ts';
-import { samplesOf } from '../starrocks/backup/samples.ts';
-import { clause } from '../starrocks/sql-failure.ts';
+import { DeployError, makeProblem } from '../error.ts';
+import { chooseSample, type SamplePartition } from '../starrocks/backup/choose-sample.ts';
+import { haveSameValues } from '../starrocks/backup/compare-values.ts';
+import { BACKUP_OBJECTS, type Backup, type BackupManifest } from '../starrocks/backup/manifest.ts';
+import { type PartitionsByTable, readPartitions } from '../starrocks/backup/partitions.ts';
+import { dropAbandonedProofDatabases, withProofDatabase } from '../starrocks/backup/proof-database.ts';
+import { type RestoredTables, restoreDatabase } from '../starrocks/backup/restore-database.ts';
+import { isCountCurrent, type PartitionCount, type RowCounts } from '../starrocks/backup/row-counts.ts';
+import { sampleCandidates } from '../starrocks/backup/samples.ts';
+import { starrocksMessageClause } from '../starrocks/sql-failure.ts';
 import type { BucketRun } from './bucket-run.ts';
 import { checkBeforeRestore, markDamaged } from './check-backups.ts';
-import { lostRows } from './lost-rows.ts';
-import { isProof, noteProof } from './proof.ts';
+import { lostRowProblems } from './lost-rows.ts';
+import { provesBackup, recordProof } from './proof.ts';
 
-type Counts = Readonly<Record<string, RowCounts>>;
+type CountsByDatabase = Readonly<Record<string, RowCounts>>;
 
 /**
  * Restores a sample of a backup into a temporary database, compares it with the recorded row counts and with the
@@ -23,14 +23,18 @@ type Counts = Readonly<Record<string, RowCounts>>;
  * @returns the result in a clause
  * @throws DeployError if nothing can be compared
  */
-export async function prove(run: BucketRun, backup: Manifest & Partial<Backup>, repository: string): Promise<string> {
+export async function proveBackup(
+  run: BucketRun,
+  backup: BackupManifest & Partial<Backup>,
+  repository: string,
+): Promise<string> {
   const { name, damaged } = backup;
   if (damaged !== undefined) {
-    if (run.problems.every(({ code }) => code !== 'E_ROWS_LOST')) run.problems.push(isDamaged(name, damaged.why));
+    if (run.problems.every(({ code }) => code !== 'E_ROWS_LOST')) run.problems.push(damagedProblem(name, damaged.why));
     return 'nothing came back, because it is damaged';
   }
   try {
-    return await bringSampleBack(run, backup, repository);
+    return await restoreSample(run, backup, repository);
   } catch (error) {
     if (!(error instanceof DeployError) || error.problem.code !== 'E_ROWS_LOST') {
       // The cause may be files that were lost since the check, so check the backup again later.
@@ -39,19 +43,19 @@ export async function prove(run: BucketRun, backup: Manifest & Partial<Backup>, 
     }
     run.problems.push(error.problem);
     // A failed file check has marked the backup already.
-    if (error.problem.step !== 'check') await markDamaged(run, name, clause(error.problem.message));
+    if (error.problem.step !== 'check') await markDamaged(run, name, starrocksMessageClause(error.problem.message));
     return 'it cannot come back whole';
   }
 }
 
-async function bringSampleBack(run: BucketRun, backup: Manifest, repository: string): Promise<string> {
+async function restoreSample(run: BucketRun, backup: BackupManifest, repository: string): Promise<string> {
   const { name, databases } = backup;
   const { bucket, sql } = run.connected;
   run.doing('choosing tables to bring back');
-  const counts: Counts = JSON.parse(await bucket.read(`${name}/${OBJECTS.rows}`));
-  const samples = chooseSample(await samplesOf({ sql, bucket }, backup, counts), name, run.freeBytes);
+  const counts: CountsByDatabase = JSON.parse(await bucket.read(`${name}/${BACKUP_OBJECTS.rows}`));
+  const samples = chooseSample(await sampleCandidates({ sql, bucket }, backup, counts), name, run.freeBytes);
   const copied = databases[samples[0]?.database ?? ''];
-  if (samples[0] === undefined || copied === undefined) throw nothingToCompare(name);
+  if (samples[0] === undefined || copied === undefined) throw nothingToCompareError(name);
   const { database: from } = samples[0];
   const tables = samples.map(({ table, partition }) => ({
     ...{ from: table, to: table },
@@ -59,30 +63,32 @@ async function bringSampleBack(run: BucketRun, backup: Manifest, repository: str
   }));
   await checkBeforeRestore(run, backup, [{ from, tables }]);
   const means = { sql, bucket, beatMs: run.beatMs };
-  const { result, left } = await inProofDatabase(
+  const { result, left } = await withProofDatabase(
     tables.map(({ to }) => to),
     means,
     async to => {
       const { snapshot, timestamp, as_of } = copied;
       const plan = { snapshot, timestamp, as_of, from, to, tables, isWhole: false };
-      const restored = await restoreDatabase(plan, countsOf(samples, counts), run.toRestore(repository));
+      const restored = await restoreDatabase(plan, countsOf(samples, counts), run.restoreContext(repository));
       return { restored, values: await compareAll(run, samples, counts, to) };
     },
   );
   if (left !== null) run.notes.push(left);
-  return concluded(run, name, from, result);
+  return judgeSample(run, name, from, result);
 }
 
 /** Drops the temporary databases that killed runs created to prove a backup. */
-export async function removeLeft(run: BucketRun): Promise<void> {
+export async function dropLeftoverProofs(run: BucketRun): Promise<void> {
   const { bucket, sql } = run.connected;
-  run.notes.push(...(await removeLeftProofs({ sql, bucket, beatMs: run.beatMs }, what => run.doing(what))));
+  run.notes.push(...(await dropAbandonedProofDatabases({ sql, bucket, beatMs: run.beatMs }, what => run.doing(what))));
 }
 
-const countedOf = ({ database, table, partition }: Sample, counts: Counts): Counted | undefined =>
-  counts[database]?.[table]?.[partition ?? table];
+const countedOf = (
+  { database, table, partition }: SamplePartition,
+  counts: CountsByDatabase,
+): PartitionCount | undefined => counts[database]?.[table]?.[partition ?? table];
 
-const countsOf = (samples: readonly Sample[], counts: Counts): RowCounts =>
+const countsOf = (samples: readonly SamplePartition[], counts: CountsByDatabase): RowCounts =>
   Object.fromEntries(
     samples.flatMap(one => {
       const counted = countedOf(one, counts);
@@ -93,70 +99,73 @@ const countsOf = (samples: readonly Sample[], counts: Counts): RowCounts =>
 /** Returns, by table, whether the restored values equal the original's. Omits tables that cannot be compared. */
 async function compareAll(
   run: BucketRun,
-  samples: readonly Sample[],
-  counts: Counts,
+  samples: readonly SamplePartition[],
+  counts: CountsByDatabase,
   to: string,
 ): Promise<ReadonlyMap<string, boolean>> {
   const { sql } = run.connected;
   const found = new Map<string, boolean>();
   for (const one of samples.filter(({ unchanged }) => unchanged)) {
     run.doing(`comparing ${one.database}.${one.table} with what came back`);
-    const isSame = await sameValues(sql, one, { ...one, database: to });
+    const isSame = await haveSameValues(sql, one, { ...one, database: to });
     if (isSame !== null) found.set(one.table, isSame);
   }
   const [{ database = '' } = {}] = samples;
-  const now: Partitions = await readPartitions(sql, database);
+  const now: PartitionsByTable = await readPartitions(sql, database);
   for (const one of samples) {
     const counted = countedOf(one, counts);
     const there = now.get(one.table)?.get(one.partition ?? one.table);
     // The original was written to meanwhile, so the comparison means nothing.
-    if (counted === undefined || !isUnchanged(there, counted)) found.delete(one.table);
+    if (counted === undefined || !isCountCurrent(there, counted)) found.delete(one.table);
   }
   return found;
 }
 
-interface Result {
-  readonly restored: Restored;
+interface SampleResult {
+  readonly restored: RestoredTables;
   readonly values: ReadonlyMap<string, boolean>;
 }
 
-async function concluded(run: BucketRun, name: string, database: string, result: Result): Promise<string> {
+async function judgeSample(run: BucketRun, name: string, database: string, result: SampleResult): Promise<string> {
   const { restored, values } = result;
   const named = (table: string) => `${database}.${table} of the backup ${name}`;
   const differing = [...values].filter(([, isSame]) => !isSame).map(([table]) => table);
-  const problems = [...lostRows(named, restored), ...differing.map(table => otherValues(named(table)))];
+  const problems = [
+    ...lostRowProblems(named, restored),
+    ...differing.map(table => differentValuesProblem(named(table))),
+  ];
   run.problems.push(...problems);
   const all = [...restored.tables.keys()].map(table => `${database}.${table}`).join(', ');
   if (problems[0] !== undefined) {
-    await markDamaged(run, name, clause(problems[0].message));
+    await markDamaged(run, name, starrocksMessageClause(problems[0].message));
     return `${all} came back, and not as it was`;
   }
-  if (!isProof([restored])) throw nothingToCompare(name);
+  if (!provesBackup([restored])) throw nothingToCompareError(name);
   const rows = Object.fromEntries([...restored.tables].map(([table, one]) => [`${database}.${table}`, one.rows]));
-  await noteProof(run, name, { rows, values: [...values.keys()] });
+  await recordProof(run, name, { rows, values: [...values.keys()] });
   const sum = Object.values(rows).reduce((total, count) => total + count, 0);
   const how =
     values.size === 0 ? '' : `, and ${values.size === restored.tables.size ? 'their' : 'some of their'} values`;
   return `${all} came back with all ${plural(sum, 'row')}${how}`;
 }
 
-const isDamaged = (name: string, why: string) =>
-  problem({
+const damagedProblem = (name: string, why: string) =>
+  makeProblem({
     code: 'E_ROWS_LOST',
     step: 'prove',
     message: `The backup ${name} is damaged: ${why}.`,
     hint: 'Make another one with `npm run backup`.',
   });
 
-const otherValues = (table: string) =>
-  problem({
+const differentValuesProblem = (table: string) =>
+  makeProblem({
     code: 'E_ROWS_LOST',
     step: 'prove',
     message: `${table} has come back with other values than the original, which nobody has changed since.`,
     hint: 'Do not rely on this backup: make another one, and try it with `npm run backup -- --prove`. Keep an older one.',
   });
 
-const nothingToCompare = (name: string): DeployError =>
+const nothingToCompareError = (name: string): DeployError =>
   new DeployError({
     code: 'E_BACKUP',
     step: 'prove',

@@ -1,20 +1,20 @@
 import { plural } from '#compiler/diagnostics/counted.ts';
 import { DeployError } from '../error.ts';
-import { refusalText } from '../starrocks/backup/definitions/change.ts';
-import { heldNotes } from '../starrocks/backup/definitions/table-settings.ts';
-import { type Backup, begunIn } from '../starrocks/backup/manifest.ts';
-import { finishRestore, type Restored, restoreDatabase } from '../starrocks/backup/restore-database.ts';
-import { besideOf, isBeside } from '../starrocks/backup/restore-plan.ts';
-import { type BucketRun, timeText } from './bucket-run.ts';
+import { refusedChangeText } from '../starrocks/backup/definitions/change.ts';
+import { suspendedExpiryNotes } from '../starrocks/backup/definitions/table-settings.ts';
+import { type Backup, backupStartTime } from '../starrocks/backup/manifest.ts';
+import { finishRestore, type RestoredTables, restoreDatabase } from '../starrocks/backup/restore-database.ts';
+import { restoresAsCopy, swappableTable } from '../starrocks/backup/restore-plan.ts';
+import { type BucketRun, utcMinuteText } from './bucket-run.ts';
 import { markDamaged, otherBackupHint } from './check-backups.ts';
-import { lostRows } from './lost-rows.ts';
-import { type Kept, settingsOf } from './restore-definitions.ts';
+import { lostRowProblems } from './lost-rows.ts';
+import { restoredTableSettings, type SavedDefinitions } from './restore-definitions.ts';
 import type { RestoreStep } from './restore-steps.ts';
 
 /** The backup that a restore reads, with its definitions and its repository in StarRocks. */
-export interface Origin {
+export interface RestoreSource {
   readonly backup: Backup;
-  readonly kept: Kept;
+  readonly kept: SavedDefinitions;
   readonly repository: string;
 }
 
@@ -22,21 +22,25 @@ export interface Origin {
  * Restores the data of one database, as the run's next step.
  * @returns null if that failed; the failure is then among the run's problems
  */
-export async function restoreData(run: BucketRun, step: RestoreStep, origin: Origin): Promise<Restored | null> {
+export async function restoreData(
+  run: BucketRun,
+  step: RestoreStep,
+  origin: RestoreSource,
+): Promise<RestoredTables | null> {
   const { plan, counts, isBegun } = step;
-  const settings = settingsOf(origin.kept, plan);
-  const to = run.toRestore(origin.repository);
+  const settings = restoredTableSettings(origin.kept, plan);
+  const to = run.restoreContext(origin.repository);
   // One RESTORE gives all its tables the same number of replicas. Tables that had fewer are reduced afterwards.
   const had = settings.reduce((most, one) => Math.max(most, one.replicas), 0);
-  const replicas = Math.min(had, run.ableBackends) || to.replicas;
-  let restored: Restored | null = null;
+  const replicas = Math.min(had, run.storingBackendCount) || to.replicas;
+  let restored: RestoredTables | null = null;
   try {
-    await run.each([plan], 'E_RESTORE', async () => {
+    await run.runSteps([plan], 'E_RESTORE', async () => {
       restored = await (isBegun ? finishRestore : restoreDatabase)(plan, counts, { ...to, replicas });
-      tellExpiry(run, step, origin, restored);
-      tellOffsets(run, step, origin);
-      await tellRows(run, step, origin, restored);
-      return resultOf(restored);
+      reportExpiry(run, step, origin, restored);
+      reportOffsets(run, step, origin);
+      await reportRows(run, step, origin, restored);
+      return comparisonText(restored);
     });
   } catch (error) {
     if (!(error instanceof DeployError) || error.problem.code !== 'E_ROWS_LOST') throw error;
@@ -48,44 +52,49 @@ export async function restoreData(run: BucketRun, step: RestoreStep, origin: Ori
   return restored;
 }
 
-function tellExpiry(run: BucketRun, { plan }: RestoreStep, { kept }: Origin, { held, notHeld }: Restored): void {
-  run.undone.push(...notHeld.map(refusalText));
+function reportExpiry(
+  run: BucketRun,
+  { plan }: RestoreStep,
+  { kept }: RestoreSource,
+  { held, notHeld }: RestoredTables,
+): void {
+  run.undone.push(...notHeld.map(refusedChangeText));
   // An earlier run may have switched expiry off, and then only the backup has the original setting.
-  const saved = new Map(settingsOf(kept, plan).map(({ table, expiry }) => [table, expiry]));
+  const saved = new Map(restoredTableSettings(kept, plan).map(({ table, expiry }) => [table, expiry]));
   for (const [table, expiry] of held)
-    run.notes.push(...heldNotes({ database: plan.to, table }, { ...saved.get(table), ...expiry }));
+    run.notes.push(...suspendedExpiryNotes({ database: plan.to, table }, { ...saved.get(table), ...expiry }));
 }
 
 /** Reports both times, because a backup that was resumed a day later may have taken a new snapshot. */
-function tellOffsets(run: BucketRun, { plan }: RestoreStep, { backup, kept }: Origin): void {
-  if (isBeside(plan) || !kept.definitions.loads.some(({ database }) => database === plan.from)) return;
-  const [read, copied] = [begunIn(backup).toISOString(), plan.as_of].map(timeText);
+function reportOffsets(run: BucketRun, { plan }: RestoreStep, { backup, kept }: RestoreSource): void {
+  if (restoresAsCopy(plan) || !kept.definitions.loads.some(({ database }) => database === plan.from)) return;
+  const [read, copied] = [backupStartTime(backup).toISOString(), plan.as_of].map(utcMinuteText);
   run.notes.push(`The offsets of the routine loads of ${plan.from} are as of ${read}, and its rows as of ${copied}.`);
 }
 
-async function tellRows(
+async function reportRows(
   run: BucketRun,
   { plan, isBegun }: RestoreStep,
-  { backup }: Origin,
-  restored: Restored,
+  { backup }: RestoreSource,
+  restored: RestoredTables,
 ): Promise<void> {
-  const lost = lostRows(table => `${plan.to}.${table}`, restored);
+  const lost = lostRowProblems(table => `${plan.to}.${table}`, restored);
   // Never offer to swap in a table that lacks rows.
-  run.beside = lost.length === 0 ? besideOf(plan) : null;
+  run.beside = lost.length === 0 ? swappableTable(plan) : null;
   if (run.beside !== null) run.notes.push(`To swap it in: npm run restore -- ${run.beside} --swap`);
   const [first] = plan.tables.filter(({ to }) => restored.tables.get(to)?.lost.length !== 0);
   if (first === undefined) return;
   const what = `${plan.from}.${first.from}`;
   // A resumed restore does not blame the backup: a partition may have been dropped since the earlier run.
   if (!isBegun) await markDamaged(run, backup.name, `${what} came back without all its rows`);
-  const hint = isBegun ? SINCE_THEN : await otherBackupHint(run, backup, what);
+  const hint = isBegun ? EXPIRED_SINCE_HINT : await otherBackupHint(run, backup, what);
   run.problems.push(...lost.map(one => ({ ...one, hint })));
 }
 
-const SINCE_THEN =
+const EXPIRED_SINCE_HINT =
   'StarRocks may have deleted old partitions since the earlier run. Restore that table again: it comes back beside this one.';
 
-function resultOf({ tables }: Restored): string {
+function comparisonText({ tables }: RestoredTables): string {
   const all = [...tables.values()];
   const sum = (of: 'equal' | 'unknown') => all.reduce((total, one) => total + one[of], 0);
   const unknown = sum('unknown');

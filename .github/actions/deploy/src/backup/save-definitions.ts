@@ -1,5 +1,5 @@
-import { readDefinitions, untoldText } from '../starrocks/backup/definitions/definitions.ts';
-import { OBJECTS } from '../starrocks/backup/manifest.ts';
+import { readDefinitions, unreadDefinitionText } from '../starrocks/backup/definitions/definitions.ts';
+import { BACKUP_OBJECTS } from '../starrocks/backup/manifest.ts';
 import type { BucketRun } from './bucket-run.ts';
 
 /**
@@ -9,6 +9,6 @@ import type { BucketRun } from './bucket-run.ts';
 export async function saveDefinitions(run: BucketRun, name: string): Promise<void> {
   run.doing('reading users, grants and views');
   const definitions = await readDefinitions(run.connected.sql);
-  run.undone.push(...definitions.untold.map(untoldText));
-  await run.writeJson(`${name}/${OBJECTS.catalog}`, definitions);
+  run.undone.push(...definitions.untold.map(unreadDefinitionText));
+  await run.writeJson(`${name}/${BACKUP_OBJECTS.catalog}`, definitions);
 }

@@ -1,15 +1,15 @@
 import { plural } from '#compiler/diagnostics/counted.ts';
-import { heldNotes } from '../starrocks/backup/definitions/table-settings.ts';
+import { suspendedExpiryNotes } from '../starrocks/backup/definitions/table-settings.ts';
 import {
-  exchange,
-  loadsInto,
-  notSwapped,
-  REPLACED,
-  restoredBeside,
-  rowsOf,
-  tableNamed,
+  exchangeTables,
+  findRestoredCopy,
+  findTable,
+  notSwappedError,
+  REPLACED_SUFFIX,
+  routineLoadWarnings,
+  rowCountText,
 } from '../starrocks/backup/swap-table.ts';
-import { clause, SqlFailure } from '../starrocks/sql-failure.ts';
+import { SqlFailure, starrocksMessageClause } from '../starrocks/sql-failure.ts';
 import type { BucketRun } from './bucket-run.ts';
 
 /**
@@ -17,27 +17,27 @@ import type { BucketRun } from './bucket-run.ts';
  * @param what the table, as `sales.orders`
  * @throws DeployError E_RESTORE
  */
-export async function swap(run: BucketRun, what: string): Promise<void> {
+export async function swapRestoredTable(run: BucketRun, what: string): Promise<void> {
   const { sql } = run.connected;
   await run.observe();
-  const table = await tableNamed(sql, what);
+  const table = await findTable(sql, what);
   const { database, name } = table;
-  const restored = await restoredBeside(sql, table);
-  const kept = `${name}${REPLACED}`;
-  const [now, then] = [await rowsOf(sql, database, name), await rowsOf(sql, database, restored)];
+  const restored = await findRestoredCopy(sql, table);
+  const kept = `${name}${REPLACED_SUFFIX}`;
+  const [now, then] = [await rowCountText(sql, database, name), await rowCountText(sql, database, restored)];
   run.plan([{ title: `swap ${what} with ${database}.${restored}`, reason: `${now} now, ${then} in the backup` }]);
   run.headline = `a swap would put ${database}.${restored} in the place of ${what}`;
   run.question = `${what} has ${now}, and the restored table ${then}. The old one stays as ${kept}. Replace ${what}?`;
-  run.notes.push(...(await loadsInto(sql, table)));
+  run.notes.push(...(await routineLoadWarnings(sql, table)));
   if (run.options.dryRun) return;
-  await run.each([table], 'E_RESTORE', async () => {
+  await run.runSteps([table], 'E_RESTORE', async () => {
     const { grants, expiry, undone } = await run
-      .underLock(() => exchange(sql, table, restored))
+      .underLock(() => exchangeTables(sql, table, restored))
       .catch(error => {
-        throw error instanceof SqlFailure ? notSwapped(what, clause(error.message)) : error;
+        throw error instanceof SqlFailure ? notSwappedError(what, starrocksMessageClause(error.message)) : error;
       });
     run.undone.push(...undone);
-    run.notes.push(...heldNotes({ database, table: name }, expiry));
+    run.notes.push(...suspendedExpiryNotes({ database, table: name }, expiry));
     run.notes.push(`${database}.${kept} has the old rows. Drop it when you no longer need them.`);
     return `${plural(grants, 'grant')} given again`;
   });

@@ -1,18 +1,18 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { backupTimes } from '#compiler/monitoring/backup-times.ts';
+import { renderBackupTimeRules } from '#compiler/monitoring/backup-times.ts';
 import { DeployError } from '../error.ts';
-import { type Backup, begunIn } from '../starrocks/backup/manifest.ts';
-import { standingOf } from '../starrocks/backup/standing.ts';
+import { type Backup, backupStartTime } from '../starrocks/backup/manifest.ts';
+import { backupHealth } from '../starrocks/backup/standing.ts';
 import type { BucketRun } from './bucket-run.ts';
 
 /**
  * Returns the Prometheus rule file that holds the times of the last backups.
  * @param all the newest first
  */
-export function rulesOf({ cluster, backup }: ClusterJson, all: readonly Backup[]): string {
-  const { good, flawed } = standingOf(all, backup?.databases);
-  const begun = (one: Backup | undefined) => (one === undefined ? null : begunIn(one));
-  return backupTimes(cluster, {
+export function backupMetricRules({ cluster, backup }: ClusterJson, all: readonly Backup[]): string {
+  const { good, flawed } = backupHealth(all, backup?.databases);
+  const begun = (one: Backup | undefined) => (one === undefined ? null : backupStartTime(one));
+  return renderBackupTimeRules(cluster, {
     last: begun(good[0]),
     proven: begun(good.find(one => one.proven)),
     flawed: begun(flawed?.backup),
@@ -20,14 +20,14 @@ export function rulesOf({ cluster, backup }: ClusterJson, all: readonly Backup[]
 }
 
 /** Writes the times of the last backups to the cluster's Prometheus, if cluster.yaml declares one. */
-export async function tellPrometheus(run: BucketRun): Promise<void> {
+export async function publishBackupMetrics(run: BucketRun): Promise<void> {
   const { connected, options } = run;
   const { cluster } = options.desired;
   const watching = cluster.hosts.filter(({ tools = [] }) => tools.some(({ kind }) => kind === 'prometheus'));
-  if (watching.length === 0 || run.onlyReads) return;
+  if (watching.length === 0 || run.isReadOnly) return;
   run.doing('telling Prometheus');
   try {
-    const text = rulesOf(cluster, await run.backups());
+    const text = backupMetricRules(cluster, await run.backups());
     const write = async () => {
       for (const host of watching) await (await connected.machines.open(host)).writeBackups(text);
     };

@@ -5,17 +5,17 @@ import { Writable } from 'node:stream';
 const LIMIT_MINUTES = 5;
 
 /** CI systems set `CI` for their jobs. */
-const isJob = (): boolean => !/^(0|false|no)?$/i.test(process.env['CI'] ?? '');
+const isCiJob = (): boolean => !/^(0|false|no)?$/i.test(process.env['CI'] ?? '');
 
 /** Is there somebody who sees a question and can answer it? Scripts are not asked. */
 export const canAsk = (): boolean =>
-  !isJob() && process.stdin.isTTY === true && (process.stderr.isTTY === true || process.stdout.isTTY === true);
+  !isCiJob() && process.stdin.isTTY === true && (process.stderr.isTTY === true || process.stdout.isTTY === true);
 
 type Hide = () => () => void;
 let hide: Hide = () => () => undefined;
 
 /** Registers how to hide a live view during questions: `of` hides it, and returns a function that shows it again. */
-export function hideForQuestions(of: Hide): void {
+export function hideDuringQuestions(of: Hide): void {
   hide = of;
 }
 
@@ -24,17 +24,17 @@ export function hideForQuestions(of: Hide): void {
  * @param option an option that answers where nobody can
  * @returns null if the input ended (Ctrl-D), or if nobody answered within the time limit
  */
-export async function ask(question: string, option = '--yes'): Promise<string | null> {
+export async function askLine(question: string, option = '--yes'): Promise<string | null> {
   const output = process.stderr.isTTY ? process.stderr : process.stdout;
   // Leave line editing to the terminal, so that Ctrl-C ends the program and an earlier end of input is noticed.
-  const line = await answer(question, { option, output, echo: output, terminal: false });
+  const line = await readAnswer(question, { option, output, echo: output, terminal: false });
   return line?.trim() ?? null;
 }
 
 /** Asks for a secret, without showing what is typed. @returns null if nobody answers */
 export function askHidden(question: string, option: string): Promise<string | null> {
   const echo = new Writable({ write: (_text, _encoding, done) => done() });
-  return answer(question, { option, output: process.stderr, echo, terminal: true });
+  return readAnswer(question, { option, output: process.stderr, echo, terminal: true });
 }
 
 /**
@@ -43,7 +43,7 @@ export function askHidden(question: string, option: string): Promise<string | nu
  */
 export async function askYesNo(question: string, enter: 'yes' | 'no' = 'no'): Promise<boolean> {
   for (;;) {
-    const answer = await ask(`${question} ${enter === 'yes' ? '[Y/n]' : '[y/N]'} `);
+    const answer = await askLine(`${question} ${enter === 'yes' ? '[Y/n]' : '[y/N]'} `);
     if (answer === null || /^no?$/i.test(answer)) return false;
     if (/^y(es)?$/i.test(answer)) return true;
     if (answer === '') return enter === 'yes';
@@ -51,13 +51,13 @@ export async function askYesNo(question: string, enter: 'yes' | 'no' = 'no'): Pr
 }
 
 /** Asks before files are written, unless `--yes` has agreed. A script is not asked, and goes on. */
-export const mayWrite = async (
+export const confirmWriting = async (
   { yes }: { readonly yes?: boolean },
   question: string,
   enter?: 'yes' | 'no',
 ): Promise<boolean> => yes === true || !canAsk() || askYesNo(question, enter);
 
-interface Way {
+interface PromptSettings {
   readonly option: string;
   readonly output: NodeJS.WritableStream;
   /** Where typed text appears. */
@@ -67,10 +67,13 @@ interface Way {
 }
 
 /** Set once a question has gone unanswered. Later questions then give up at once. */
-let alone = false;
+let isUnattended = false;
 
-async function answer(question: string, { option, output, echo, terminal }: Way): Promise<string | null> {
-  if (alone || process.stdin.readableEnded) return null;
+async function readAnswer(
+  question: string,
+  { option, output, echo, terminal }: PromptSettings,
+): Promise<string | null> {
+  if (isUnattended || process.stdin.readableEnded) return null;
   const show = hide();
   const reader = createInterface({ input: process.stdin, output: echo, terminal });
   const answered = new Promise<string | null>(resolve => {
@@ -80,7 +83,7 @@ async function answer(question: string, { option, output, echo, terminal }: Way)
   output.write(question);
   let missing = 'The input ended before an answer.';
   const giveUp = (why: string) => {
-    alone = true;
+    isUnattended = true;
     missing = why;
     reader.close();
   };

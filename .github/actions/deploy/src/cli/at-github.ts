@@ -1,11 +1,17 @@
-import type { Checked } from '../diagnose/checks.ts';
+import type { MachineCheck } from '../diagnose/checks.ts';
 import { DeployError } from '../error.ts';
-import { type Env, type GitHub, GitHubError, gitHub } from '../github/client.ts';
-import { apiAt, isGitHub, nearestServer, tokenCommand, tokenFor } from '../github/server.ts';
+import { createGitHubClient, type Env, type GitHub, GitHubError } from '../github/client.ts';
+import {
+  apiUrlOfServer,
+  defaultGitHubServer,
+  exportTokenCommand,
+  isGitHubServer,
+  tokenForServer,
+} from '../github/server.ts';
 import { GITHUB } from '../report/checks-text.ts';
 
 /** The repository and its settings that the workflows of a cluster use at GitHub. */
-export interface Used {
+export interface GitHubSetup {
   /** `owner/name`, or null if the clone has no origin there. */
   readonly repository: string | null;
   /** The server of the clone's origin; without it, github.com. */
@@ -17,25 +23,31 @@ export interface Used {
 }
 
 /** Checks the settings on GitHub that the workflows need and cannot make: two environments, secrets and a variable. */
-export async function checkGitHub({ repository, host, environment, password }: Used, env: Env): Promise<Checked[]> {
-  const unknown = (seen: string, mend: string): Checked[] => [
+export async function checkGitHubSettings(
+  { repository, host, environment, password }: GitHubSetup,
+  env: Env,
+): Promise<MachineCheck[]> {
+  const unknown = (seen: string, mend: string): MachineCheck[] => [
     { host: GITHUB, check: 'environments, secrets and the runner', level: 'unknown', seen, mend },
   ];
-  const server = host ?? nearestServer(env);
-  const token = tokenFor(server, env);
+  const server = host ?? defaultGitHubServer(env);
+  const token = tokenForServer(server, env);
   const byHand = 'or follow the steps below by hand';
   if (repository === null || host === null)
     return unknown('this clone has no origin there', `Push it to GitHub first; ${byHand}`);
   if (token === null)
-    return unknown(`no token for ${server} was given, so nothing was checked`, `${tokenCommand(server)}; ${byHand}`);
-  if (!(await isGitHub(server, env)))
+    return unknown(
+      `no token for ${server} was given, so nothing was checked`,
+      `${exportTokenCommand(server)}; ${byHand}`,
+    );
+  if (!(await isGitHubServer(server, env)))
     return unknown(
       `${server} does not answer as a GitHub server, so it got no token`,
       'Follow the steps below by hand',
     );
-  const github = gitHub({ token, repository, api: apiAt(server, env) });
-  const settings = await found<Settings>(github, `/repos/${repository}`).catch(() => null);
-  const all = await Promise.all(checks(environment, password, settings).map(check => looked(github, check)));
+  const github = createGitHubClient({ token, repository, api: apiUrlOfServer(server, env) });
+  const settings = await getOrNull<Settings>(github, `/repos/${repository}`).catch(() => null);
+  const all = await Promise.all(checks(environment, password, settings).map(check => runSettingCheck(github, check)));
   return [...all, ...(settings?.has_issues === false ? [NO_ISSUES] : [])];
 }
 
@@ -66,7 +78,7 @@ interface Answer {
   readonly value?: string;
 }
 
-const reviewed = (answer: Answer): boolean =>
+const hasReviewers = (answer: Answer): boolean =>
   answer.protection_rules?.some(rule => (rule.reviewers?.length ?? 0) > 0) === true;
 
 /** See https://docs.github.com/en/actions/how-tos/deploy/configure-and-manage-deployments/control-deployments */
@@ -82,7 +94,7 @@ const customRules = (environment: string): Check => ({
   ok: 'none',
 });
 
-const NO_ISSUES: Checked = {
+const NO_ISSUES: MachineCheck = {
   host: GITHUB,
   check: 'Issues',
   level: 'warn',
@@ -111,7 +123,7 @@ function checks(environment: string, password: boolean, settings: Settings | nul
         if (answer === null) return `is missing${plan('environments', 'GitHub Pro, Team or Enterprise')}`;
         if ((answer.deployment_branch_policy ?? null) === null)
           return 'can be used from every branch: everybody who can push one can read the secrets';
-        return reviewed(answer) ? 'has reviewers, for whom every plan and drift run waits' : null;
+        return hasReviewers(answer) ? 'has reviewers, for whom every plan and drift run waits' : null;
       },
       mend: command('environment'),
       ok: 'is there, for chosen branches only',
@@ -125,7 +137,7 @@ function checks(environment: string, password: boolean, settings: Settings | nul
       lacks: answer =>
         answer === null
           ? 'is missing: GitHub makes one without reviewers at the first deploy, and then every merge deploys at once'
-          : reviewed(answer)
+          : hasReviewers(answer)
             ? null
             : `has no reviewers: every merge deploys at once${plan('required reviewers', 'GitHub Enterprise')}`,
       mend: command('approval'),
@@ -143,9 +155,9 @@ function checks(environment: string, password: boolean, settings: Settings | nul
   ];
 }
 
-async function looked(github: GitHub, { check, path, lacks, mend, ok }: Check): Promise<Checked> {
+async function runSettingCheck(github: GitHub, { check, path, lacks, mend, ok }: Check): Promise<MachineCheck> {
   try {
-    const missing = lacks(await found<Answer>(github, path));
+    const missing = lacks(await getOrNull<Answer>(github, path));
     if (missing === null) return { host: GITHUB, check, level: 'ok', seen: ok, mend: '' };
     return { host: GITHUB, check, level: 'fail', seen: missing, mend };
   } catch (error) {
@@ -155,7 +167,7 @@ async function looked(github: GitHub, { check, path, lacks, mend, ok }: Check): 
   }
 }
 
-const found = <T>(github: GitHub, path: string): Promise<T | null> =>
+const getOrNull = <T>(github: GitHub, path: string): Promise<T | null> =>
   github.get<T>(path).catch(error => {
     if (error instanceof GitHubError && error.status === 404) return null;
     throw error;
@@ -192,7 +204,7 @@ const commands = (environment: string): readonly Command[] => [
 ];
 
 /** Returns the instructions that set up GitHub from scratch, as lines. */
-export const gitHubSteps = (environment: string): string[] => [
+export const gitHubSetupSteps = (environment: string): string[] => [
   'On GitHub, once, for the workflows (with gh, in a clone):',
   ...commands(environment).map(({ text }) => `  ${text}`),
   '  Do it before the first merge: GitHub makes a missing environment without reviewers, and then every merge deploys.',

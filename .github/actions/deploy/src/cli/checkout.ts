@@ -1,21 +1,21 @@
 import { dirname, resolve } from 'node:path';
 import { $ } from 'zx/core';
 import { patchAdvice } from '#compiler/releases/advice.ts';
-import type { Level } from '../conditions/condition.ts';
-import type { Checked } from '../diagnose/checks.ts';
-import { untrusted } from '../diagnose/host-keys.ts';
+import type { CheckLevel } from '../conditions/condition.ts';
+import type { MachineCheck } from '../diagnose/checks.ts';
+import { untrustedHostNames } from '../diagnose/host-keys.ts';
 import { DeployError } from '../error.ts';
 import { HERE } from '../report/checks-text.ts';
-import { readDesired } from '../repository/desired.ts';
-import { checkFreshness } from '../repository/freshness.ts';
+import { readDesiredState } from '../repository/desired.ts';
+import { assertGeneratedIsFresh } from '../repository/freshness.ts';
 import { readKnownHosts } from '../repository/known-hosts-file.ts';
 import { secretValue } from '../repository/secret-value.ts';
-import { nameOfKeys } from '../ssh/credentials.ts';
-import { ROOT } from '../world/place.ts';
-import { ownKeys } from './own-keys.ts';
+import { describeKeys } from '../ssh/credentials.ts';
+import { ROOT_USER } from '../world/place.ts';
+import { loadUserKeys } from './own-keys.ts';
 import type { TerminalOptions } from './terminal-options.ts';
 
-const here = (check: string, level: Level, seen: string, mend: string): Checked => ({
+const localCheck = (check: string, level: CheckLevel, seen: string, mend: string): MachineCheck => ({
   host: HERE,
   check,
   level,
@@ -26,34 +26,34 @@ const here = (check: string, level: Level, seen: string, mend: string): Checked 
 const COMPILES = 'cluster.yaml compiles to generated/';
 const KEY = 'private key';
 /** If one of these checks fails, no machine can be reached. */
-export const NEEDED: ReadonlySet<string> = new Set([COMPILES, KEY]);
+export const BLOCKING_CHECKS: ReadonlySet<string> = new Set([COMPILES, KEY]);
 
 /** Runs the checks that need no machine. */
-export async function checkout(options: TerminalOptions): Promise<Checked[]> {
-  const found: Checked[] = [];
+export async function checkCheckout(options: TerminalOptions): Promise<MachineCheck[]> {
+  const found: MachineCheck[] = [];
   const trial = async (check: string, work: () => Promise<string>): Promise<void> => {
     try {
-      found.push(here(check, 'ok', await work(), ''));
+      found.push(localCheck(check, 'ok', await work(), ''));
     } catch (error) {
       if (!(error instanceof DeployError)) throw error;
-      found.push(here(check, 'fail', error.problem.message, error.problem.hint));
+      found.push(localCheck(check, 'fail', error.problem.message, error.problem.hint));
     }
   };
   await trial(COMPILES, async () => {
-    await checkFreshness(options.cluster, options.generated);
+    await assertGeneratedIsFresh(options.cluster, options.generated);
     return 'fresh';
   });
   if (found[0]?.level !== 'ok') return found;
-  const { cluster } = await readDesired(options.generated);
+  const { cluster } = await readDesiredState(options.generated);
   await trial(KEY, async () => {
-    const keys = nameOfKeys(await ownKeys(options.identity));
+    const keys = describeKeys(await loadUserKeys(options.identity));
     return `${keys} can be used`;
   });
   if (cluster.password_env !== null) {
     const there = secretValue(process.env[cluster.password_env]) !== '';
     found.push(
-      here(
-        `password of ${cluster.user ?? ROOT}`,
+      localCheck(
+        `password of ${cluster.user ?? ROOT_USER}`,
         there ? 'ok' : 'fail',
         `${cluster.password_env} is ${there ? '' : 'not '}set`,
         `export ${cluster.password_env}=…   # in the workflow: the secret STARROCKS_PASSWORD`,
@@ -61,9 +61,9 @@ export async function checkout(options: TerminalOptions): Promise<Checked[]> {
     );
   }
   const pins = await readKnownHosts(options.knownHosts);
-  const missing = untrusted(cluster, pins);
+  const missing = untrustedHostNames(cluster, pins);
   found.push(
-    here(
+    localCheck(
       'host keys',
       missing.length === 0 ? 'ok' : 'fail',
       missing.length === 0 ? 'every machine has one' : `unknown for ${missing.join(', ')}, checked after that`,
@@ -72,29 +72,29 @@ export async function checkout(options: TerminalOptions): Promise<Checked[]> {
   );
   const advice = patchAdvice(cluster.version);
   found.push(
-    here(
+    localCheck(
       'StarRocks release',
       advice.length === 0 ? 'ok' : 'warn',
       advice.join(' ') || cluster.version,
       'Write it as `starrocks.version`, and deploy.',
     ),
   );
-  found.push(await committed(options));
+  found.push(await checkCommitted(options));
   return found;
 }
 
 /** Checks for uncommitted files, which a deploy of main would not see. */
-async function committed({ cluster, generated, knownHosts }: TerminalOptions): Promise<Checked> {
+async function checkCommitted({ cluster, generated, knownHosts }: TerminalOptions): Promise<MachineCheck> {
   const files = [cluster, generated, knownHosts].map(file => resolve(file));
   const git = $({ cwd: dirname(resolve(cluster)), nothrow: true, quiet: true });
   const status = await git`git status --porcelain -- ${files}`;
   if (status.exitCode !== 0)
-    return here('git', 'warn', 'this is no git repository', 'git init && git add . && git commit');
+    return localCheck('git', 'warn', 'this is no git repository', 'git init && git add . && git commit');
   const open = status.stdout
     .trim()
     .split('\n')
     .filter(line => line !== '').length;
-  return here(
+  return localCheck(
     'all is committed',
     open === 0 ? 'ok' : 'warn',
     open === 0 ? 'yes' : `${open} files are not`,

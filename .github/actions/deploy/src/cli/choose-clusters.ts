@@ -1,23 +1,28 @@
 /** Decides which clusters of the repository a command is about, before the command reads its options. */
 import { relative, resolve } from 'node:path';
 import type { Command, Option } from 'commander';
-import { type ClusterPlace, placeOf, standsIn } from '#compiler/command/find-clusters.ts';
+import { type ClusterLocation, clusterLocation, enclosingClusterFolder } from '#compiler/command/find-clusters.ts';
 import { DeployError } from '../error.ts';
-import { KNOWN_HOSTS } from '../repository/known-hosts-file.ts';
-import { checkFolderName, clusterNamed, namesOf, repositoryClusters } from '../repository/repository-clusters.ts';
+import { KNOWN_HOSTS_FILE } from '../repository/known-hosts-file.ts';
+import {
+  checkClusterFolderName,
+  clusterListText,
+  clusterNamed,
+  repositoryClusters,
+} from '../repository/repository-clusters.ts';
 import type { CommandDefinition } from './command.ts';
 
 /** Options for a single cluster only. For example, several JSON texts are not JSON, and `--follow` never ends. */
-const FOR_ONE: ReadonlySet<string> = new Set(['json', 'hosts', 'service', 'follow']);
+const SINGLE_CLUSTER_OPTIONS: ReadonlySet<string> = new Set(['json', 'hosts', 'service', 'follow']);
 
 /** The default of an option that names files of the cluster → the same files of another cluster. */
 type Files = ReadonlyMap<unknown, string>;
 
-const filesOf = (top: string, { file, generated }: ClusterPlace): Files =>
+const filesOf = (top: string, { file, generated }: ClusterLocation): Files =>
   new Map([
     ['cluster.yaml', file],
     ['generated', generated],
-    [KNOWN_HOSTS, relative('.', resolve(top, KNOWN_HOSTS))],
+    [KNOWN_HOSTS_FILE, relative('.', resolve(top, KNOWN_HOSTS_FILE))],
   ]);
 
 const namesFiles = ({ defaultValue }: Option): boolean =>
@@ -26,7 +31,7 @@ const namesFiles = ({ defaultValue }: Option): boolean =>
 const namesCluster = (command: Command): boolean => command.options.some(namesFiles);
 
 /** Adds `--cluster-name` to each command that is about a cluster. */
-export function acceptClusterName(program: Command): void {
+export function addClusterNameOption(program: Command): void {
   for (const command of program.commands.filter(namesCluster))
     command.option('--cluster-name <name>', 'the cluster in clusters/NAME; default: the one in whose folder you are');
 }
@@ -80,7 +85,7 @@ function chosenClusters(command: Command, clusters: CommandDefinition['clusters'
     typed.some(option => option.attributeName() === 'address') ||
     (command.registeredArguments[0]?.name() === 'address' && command.args.length > 0);
   if (name === undefined && (files || isElsewhere)) return [];
-  const here = standsIn(whereYouAre());
+  const here = enclosingClusterFolder(invocationFolder());
   const top = here?.top ?? resolve('.');
   const all = repositoryClusters(top);
   if (name !== undefined)
@@ -89,24 +94,24 @@ function chosenClusters(command: Command, clusters: CommandDefinition['clusters'
   const meant = own.length > 0 ? own : all;
   // An import must not overwrite the only cluster just because it is the only one.
   if (clusters === 'new' && own.length === 0 && all.length < 2) return [];
-  const one = typed.find(option => FOR_ONE.has(option.attributeName()));
+  const one = typed.find(option => SINGLE_CLUSTER_OPTIONS.has(option.attributeName()));
   if (meant.length > 1 && (one !== undefined || clusters !== 'each'))
     throw new DeployError({
       code: 'E_SEVERAL_CLUSTERS',
       message: `This repository has several clusters, and \`${command.name()}${one === undefined ? '' : ` ${one.long}`}\` is for one of them. Nothing was done.`,
-      hint: `Choose one with --cluster-name: ${namesOf(all)}.`,
+      hint: `Choose one with --cluster-name: ${clusterListText(all)}.`,
     });
   return meant.map(cluster => filesOf(top, cluster));
 }
 
 /** `npm run` starts programs in the top folder, and passes the person's own folder in INIT_CWD. */
-function whereYouAre(): string {
+function invocationFolder(): string {
   const { npm_lifecycle_event: script, INIT_CWD: started } = process.env;
   return script === undefined || started === undefined ? process.cwd() : started;
 }
 
-function existingOrNew(name: string, all: readonly ClusterPlace[], top: string): ClusterPlace {
+function existingOrNew(name: string, all: readonly ClusterLocation[], top: string): ClusterLocation {
   if (all.some(cluster => cluster.name === name)) return clusterNamed(name, all);
-  checkFolderName(name);
-  return placeOf(top, name);
+  checkClusterFolderName(name);
+  return clusterLocation(top, name);
 }

@@ -1,8 +1,8 @@
 import { Command } from 'commander';
 import { tolerateClosedPipe } from '#compiler/command/closed-pipe.ts';
-import { commandLine } from '#compiler/command/npm-flags.ts';
+import { argumentsWithNpmFlags } from '#compiler/command/npm-flags.ts';
 import { VERSION } from '../version.ts';
-import { acceptClusterName, runForClusters } from './choose-clusters.ts';
+import { addClusterNameOption, runForClusters } from './choose-clusters.ts';
 import { addCommand, GROUP_HEADINGS, setExitCode } from './command.ts';
 import { COMMANDS } from './command-list.ts';
 
@@ -22,6 +22,6 @@ export async function runCommandLine(): Promise<void> {
         .helpGroup(GROUP_HEADINGS.program),
     );
   for (const definition of COMMANDS) addCommand(program, definition);
-  acceptClusterName(program);
-  await setExitCode(() => runForClusters(program, COMMANDS, commandLine(program)));
+  addClusterNameOption(program);
+  await setExitCode(() => runForClusters(program, COMMANDS, argumentsWithNpmFlags(program)));
 }

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { DeployError } from '../error.ts';
-import { diskProblem } from '../report/disk-problem.ts';
+import { localFileProblem } from '../report/disk-problem.ts';
 import { problemText } from '../report/problem-text.ts';
 
 /** The headings in `--help`. */
@@ -64,7 +64,7 @@ export async function setExitCode(work: () => number | Promise<number>): Promise
   try {
     process.exitCode = await work();
   } catch (error) {
-    const problem = error instanceof DeployError ? error.problem : diskProblem(error);
+    const problem = error instanceof DeployError ? error.problem : localFileProblem(error);
     if (problem === null) throw error;
     process.stderr.write(`${problemText(problem)}\n`);
     process.exitCode = 1;

@@ -7,7 +7,7 @@ const QUERY_PORT = 9030;
  * Reads `ADDRESS` or `ADDRESS:QUERY_PORT`. An IPv6 address needs brackets if a port follows.
  * @throws DeployError E_ADDRESS
  */
-export function feAddress(given: string): { readonly host: string; readonly query_port: number } {
+export function parseFeAddress(given: string): { readonly host: string; readonly query_port: number } {
   const { host: written, port = QUERY_PORT } = splitPort(given.trim());
   const host = /^[A-Za-z0-9][\w.-]*$/.test(written) ? written : shortIpv6(written.replace(/^\[(.*)\]$/, '$1'));
   const query_port = Number(port);

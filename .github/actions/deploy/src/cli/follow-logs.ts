@@ -5,34 +5,40 @@ import { runAttached, stopAttached } from '../machine/attached.ts';
 import followScript from '../machine/follow.sh';
 import { inventoryMachines } from '../machine/inventory-machines.ts';
 import { problemText } from '../report/problem-text.ts';
-import { readDesired } from '../repository/desired.ts';
+import { readDesiredState } from '../repository/desired.ts';
 import { maskedValues } from '../repository/masked-values.ts';
-import { redactor } from '../safe-text/redact.ts';
-import { visible, visibleLine } from '../safe-text/visible.ts';
-import { quote } from '../ssh/quote.ts';
-import type { Reach } from '../ssh/reach.ts';
-import { shortScript } from '../ssh/short-script.ts';
-import { containersOf } from '../world/place.ts';
-import { Lines, written } from './named-lines.ts';
-import { ownKeys } from './own-keys.ts';
-import { hostKeys, machinesOf, ownReach, type SiteMachine, type SiteOptions } from './site.ts';
+import { createRedactor } from '../safe-text/redact.ts';
+import { visibleLine, visibleText } from '../safe-text/visible.ts';
+import { shellQuote } from '../ssh/quote.ts';
+import type { ConnectionPool } from '../ssh/reach.ts';
+import { minifyScript } from '../ssh/short-script.ts';
+import { allServicesOf } from '../world/place.ts';
+import { LineSplitter, writeWithBackpressure } from './named-lines.ts';
+import { loadUserKeys } from './own-keys.ts';
+import {
+  type ClusterAccessOptions,
+  findTargetMachines,
+  openUserPool,
+  type TargetMachine,
+  trustedHostKeys,
+} from './site.ts';
 
-export interface FollowOptions extends SiteOptions {
+export interface FollowOptions extends ClusterAccessOptions {
   readonly service?: string;
   /** Only lines with this text, in upper or lower case. */
   readonly grep?: string;
 }
 
 /** Earlier lines to print first, so that the screen is not empty. */
-const BEFORE = 10;
+const INITIAL_LINES = 10;
 const PAUSE_MS = 2000;
 
 /** Errors that are worth a retry. A refused login is not among them. */
-const MAY_PASS = /^E_(UNREACHABLE|CONNECTION_LOST|CONNECTION_REFUSED_EARLY|SSH_TIMEOUT|SSH_CHANNEL)$/;
+const TRANSIENT_CODES = /^E_(UNREACHABLE|CONNECTION_LOST|CONNECTION_REFUSED_EARLY|SSH_TIMEOUT|SSH_CHANNEL)$/;
 
 /** A log on a machine. */
-interface Source {
-  readonly machine: SiteMachine;
+interface LogSource {
+  readonly machine: TargetMachine;
   /** `starrocks-fe`; `fe` where no cluster.yaml names it. */
   readonly name: string;
   /** Prints the log from a point on: `--tail LINES`, or `--since TIME`. */
@@ -45,12 +51,12 @@ interface Source {
  * @returns the exit code: 1 if no log could be read
  */
 export async function followLogs(options: FollowOptions): Promise<number> {
-  const machines = await machinesOf(options);
-  const all = options.address === undefined ? declared(machines) : await found(machines, options);
+  const machines = await findTargetMachines(options);
+  const all = options.address === undefined ? declaredLogs(machines) : await discoverLogs(machines, options);
   const { service } = options;
   const sources = all.filter(({ name }) => service === undefined || name === service);
   if (sources.length === 0) throw noSource(all);
-  const reach = await ownReach(options);
+  const reach = await openUserPool(options);
   const ended = new AbortController();
   // Each log listens, and Node warns of a leak above ten.
   setMaxListeners(0, ended.signal);
@@ -58,8 +64,8 @@ export async function followLogs(options: FollowOptions): Promise<number> {
   process.once('SIGINT', stop).once('SIGTERM', stop);
   // The reader has closed the pipe (`| head`).
   process.stdout.once('close', stop);
-  const redacted = redactor(
-    options.address === undefined ? maskedValues(await readDesired(options.generated), process.env) : [],
+  const redacted = createRedactor(
+    options.address === undefined ? maskedValues(await readDesiredState(options.generated), process.env) : [],
   );
   const text = options.grep?.toLowerCase() ?? '';
   const keep = (line: string) => (line.toLowerCase().includes(text) ? redacted(line) : null);
@@ -79,38 +85,43 @@ export async function followLogs(options: FollowOptions): Promise<number> {
   }
 }
 
-const declared = (machines: readonly SiteMachine[]): Source[] =>
+const declaredLogs = (machines: readonly TargetMachine[]): LogSource[] =>
   machines.flatMap(machine =>
-    (machine.host === null ? [] : containersOf(machine.host)).map(({ name }) => ({
+    (machine.host === null ? [] : allServicesOf(machine.host)).map(({ name }) => ({
       ...{ machine, name, command: logOf(name) },
     })),
   );
 
 const logOf = (container: string) => (from: string, value: string) =>
-  ['sh -c', quote(shortScript(followScript)), 'sh', ...[container, from, value].map(quote)].join(' ');
+  ['sh -c', shellQuote(minifyScript(followScript)), 'sh', ...[container, from, value].map(shellQuote)].join(' ');
 
 /** Where no cluster.yaml names the nodes, each machine is asked for those that run there. */
-async function found(machines: readonly SiteMachine[], options: FollowOptions): Promise<Source[]> {
+async function discoverLogs(machines: readonly TargetMachine[], options: FollowOptions): Promise<LogSource[]> {
   const addresses = machines.map(({ access }) => access.address);
   const { sshUser: user, sshPort: port } = options;
-  const ssh = { user, port, credentials: await ownKeys(options.identity), knownHosts: await hostKeys(options) };
+  const ssh = {
+    user,
+    port,
+    credentials: await loadUserKeys(options.identity),
+    knownHosts: await trustedHostKeys(options),
+  };
   const seen = await inventoryMachines(addresses, ssh);
   return machines.flatMap(machine => {
     const answer = seen[machine.access.address];
     if (answer?.known !== true) {
-      process.stderr.write(`${machine.access.address}: ${visible(answer?.reason ?? 'not asked')}\n`);
+      process.stderr.write(`${machine.access.address}: ${visibleText(answer?.reason ?? 'not asked')}\n`);
       return [];
     }
     return answer.value.nodes.map(({ kind, container, home }) => {
-      const file = quote(`${home}/log/${kind === 'fe' ? 'fe.log' : `${kind}.INFO`}`);
-      const command = container === null ? () => `tail -n ${BEFORE} -F ${file}` : logOf(container.name);
+      const file = shellQuote(`${home}/log/${kind === 'fe' ? 'fe.log' : `${kind}.INFO`}`);
+      const command = container === null ? () => `tail -n ${INITIAL_LINES} -F ${file}` : logOf(container.name);
       return { machine, name: kind, command };
     });
   });
 }
 
 interface Reading {
-  readonly reach: Reach;
+  readonly reach: ConnectionPool;
   readonly signal: AbortSignal;
   readonly label: string;
   /** Returns the line as it may be shown; null for one that is not wanted. */
@@ -121,10 +132,10 @@ interface Reading {
 const TIMED = /^(\d{4}-\d\d-\d\dT[\d:.]+Z) ?(.*)$/s;
 
 /** How many timestamps are kept, to drop the lines that Docker repeats after a reconnect. */
-const KNOWN = 20_000;
+const REMEMBERED_LINES = 20_000;
 
 /** @returns whether the log could be read */
-async function follow(source: Source, { reach, signal, label, keep }: Reading): Promise<boolean> {
+async function follow(source: LogSource, { reach, signal, label, keep }: Reading): Promise<boolean> {
   const seen = new Set<string>();
   let last = '';
   let complaint = '';
@@ -136,17 +147,17 @@ async function follow(source: Source, { reach, signal, label, keep }: Reading): 
     else {
       seen.add(at);
       if (at > last) last = at;
-      if (seen.size > KNOWN) for (const old of [...seen].slice(0, KNOWN / 2)) seen.delete(old);
+      if (seen.size > REMEMBERED_LINES) for (const old of [...seen].slice(0, REMEMBERED_LINES / 2)) seen.delete(old);
     }
     const kept = keep(text);
-    return kept === null ? undefined : written(process.stdout, `${label}  ${visibleLine(kept)}\n`);
+    return kept === null ? undefined : writeWithBackpressure(process.stdout, `${label}  ${visibleLine(kept)}\n`);
   };
   for (let isLost = false, hasRead = false; ; ) {
-    const lines = new Lines(take);
+    const lines = new LineSplitter(take);
     try {
       const { access } = source.machine;
-      const command = last === '' ? source.command('--tail', String(BEFORE)) : source.command('--since', last);
-      const connection = await reach.to(access);
+      const command = last === '' ? source.command('--tail', String(INITIAL_LINES)) : source.command('--since', last);
+      const connection = await reach.connect(access);
       const running = await runAttached(
         connection,
         { command, sudo: access.sudo, life: 'tied' },
@@ -157,14 +168,14 @@ async function follow(source: Source, { reach, signal, label, keep }: Reading): 
       hasRead = true;
       const stop = () => stopAttached(running);
       signal.addEventListener('abort', stop);
-      await Promise.race([running.over, aborted(signal)]).finally(() => signal.removeEventListener('abort', stop));
+      await Promise.race([running.exitCode, aborted(signal)]).finally(() => signal.removeEventListener('abort', stop));
     } catch (error) {
       if (!(error instanceof DeployError)) throw error;
-      if (!MAY_PASS.test(error.problem.code)) {
+      if (!TRANSIENT_CODES.test(error.problem.code)) {
         process.stderr.write(`${problemText(error.problem)}\n`);
         return hasRead;
       }
-      if (!isLost && !signal.aborted) say(`${visible(error.problem.message)} Trying again until Ctrl-C.`);
+      if (!isLost && !signal.aborted) say(`${visibleText(error.problem.message)} Trying again until Ctrl-C.`);
       isLost = true;
     }
     if (signal.aborted) return hasRead;
@@ -180,7 +191,7 @@ const aborted = (signal: AbortSignal): Promise<void> =>
     else signal.addEventListener('abort', () => setTimeout(done, 500), { once: true });
   });
 
-const noSource = (all: readonly Source[]): DeployError =>
+const noSource = (all: readonly LogSource[]): DeployError =>
   new DeployError({
     code: 'E_UNKNOWN_SERVICE',
     message: 'None of these machines has such a service.',

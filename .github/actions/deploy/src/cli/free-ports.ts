@@ -1,8 +1,8 @@
 import type { BeIndex, BePorts, BeService, ClusterJson, FePorts, FeService } from '#compiler/contract/cluster-json.ts';
-import { isClientPort } from '#compiler/ports/client-ports.ts';
+import { isEphemeralPort } from '#compiler/ports/client-ports.ts';
 import { DeployError } from '../error.ts';
 import { openedPorts } from '../world/place.ts';
-import type { Occupied } from './occupied.ts';
+import type { NewMachinePorts } from './occupied.ts';
 
 interface Wanted {
   readonly fe: Partial<FePorts>;
@@ -13,7 +13,7 @@ interface Wanted {
  * Picks the next free port above each taken one: BE ports per host, FE ports for all FEs alike.
  * @throws DeployError E_FE_PORT_TAKEN, E_NO_FREE_PORT
  */
-export function freePorts(cluster: ClusterJson, fresh: readonly Occupied[]): Wanted {
+export function chooseFreePorts(cluster: ClusterJson, fresh: readonly NewMachinePorts[]): Wanted {
   const carriers = fresh.filter(({ host }) => host.fe !== null);
   // All FEs share their ports, so none can move once one FE is deployed.
   const fixed = carriers.length < cluster.hosts.filter(host => host.fe !== null).length;
@@ -55,7 +55,7 @@ const HIGHEST = 65_535;
 
 function nextFree(port: number, taken: (candidate: number) => boolean): number {
   for (let candidate = port + 1; candidate <= HIGHEST; candidate += 1)
-    if (!taken(candidate) && !isClientPort(candidate)) return candidate;
+    if (!taken(candidate) && !isEphemeralPort(candidate)) return candidate;
   throw new DeployError({
     code: 'E_NO_FREE_PORT',
     message: `No port above ${port} is free.`,

@@ -2,13 +2,13 @@ import { Writable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
 
 /** Longer lines are passed on in pieces. */
-const LONGEST = 64_000;
+const MAX_LINE_LENGTH = 64_000;
 
 /**
  * A stream that splits the output of a remote program into lines.
  * @param take returns a promise while the reader of the lines is slower than the program
  */
-export class Lines extends Writable {
+export class LineSplitter extends Writable {
   #rest = '';
 
   constructor(take: (line: string) => void | Promise<void>) {
@@ -17,19 +17,19 @@ export class Lines extends Writable {
       write: (chunk, _encoding, done) => {
         const lines = (this.#rest + text.write(chunk)).split('\n');
         this.#rest = lines.pop() ?? '';
-        if (this.#rest.length > LONGEST) lines.push(this.#rest.slice(0, LONGEST));
-        this.#rest = this.#rest.length > LONGEST ? this.#rest.slice(LONGEST) : this.#rest;
-        all(lines, take).then(() => done(), done);
+        if (this.#rest.length > MAX_LINE_LENGTH) lines.push(this.#rest.slice(0, MAX_LINE_LENGTH));
+        this.#rest = this.#rest.length > MAX_LINE_LENGTH ? this.#rest.slice(MAX_LINE_LENGTH) : this.#rest;
+        takeEachLine(lines, take).then(() => done(), done);
       },
       final: done => {
         const last = this.#rest + text.end();
-        all(last === '' ? [] : [last], take).then(() => done(), done);
+        takeEachLine(last === '' ? [] : [last], take).then(() => done(), done);
       },
     });
   }
 }
 
-async function all(lines: readonly string[], take: (line: string) => void | Promise<void>): Promise<void> {
+async function takeEachLine(lines: readonly string[], take: (line: string) => void | Promise<void>): Promise<void> {
   for (const line of lines) {
     const slow = take(line);
     if (slow !== undefined) await slow;
@@ -40,7 +40,7 @@ async function all(lines: readonly string[], take: (line: string) => void | Prom
 const catchingUp = new Map<NodeJS.WriteStream, Promise<void>>();
 
 /** Writes, and returns a promise if the stream is full. A closed pipe (`| head`) also ends the wait. */
-export function written(to: NodeJS.WriteStream, text: string): void | Promise<void> {
+export function writeWithBackpressure(to: NodeJS.WriteStream, text: string): void | Promise<void> {
   if (to.write(text)) return undefined;
   const there = catchingUp.get(to);
   if (there !== undefined) return there;

@@ -4,17 +4,17 @@ import { userInfo } from 'node:os';
 import { basename, resolve } from 'node:path';
 import { shortIpv6 } from '#compiler/contract/address.ts';
 import { plural } from '#compiler/diagnostics/counted.ts';
-import { RECOMMENDED } from '#compiler/releases/release-table.ts';
+import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { DeployError } from '../error.ts';
 import type { NewCluster } from '../install/own-files.ts';
-import { listedIn } from '../listed-in.ts';
-import type { NewMachine } from '../machine/new-machine.ts';
+import { splitList } from '../listed-in.ts';
+import type { NewMachineFacts } from '../machine/new-machine.ts';
 import { fetchHostKey } from '../ssh/fetch-host-key.ts';
-import type { SeenKey } from './add-host-keys.ts';
-import { ask, canAsk } from './ask.ts';
-import { type FirstLook, firstLook, LOOK_SECONDS, ownSsh } from './first-look.ts';
-import { learnKeys } from './learn-keys.ts';
-import { say } from './say.ts';
+import type { ScannedHostKey } from './add-host-keys.ts';
+import { askLine, canAsk } from './ask.ts';
+import { FIRST_CONTACT_TIMEOUT_S, type NewMachinesProbe, probeNewMachines, resolveSshConfig } from './first-look.ts';
+import { scanAndConfirmHostKeys } from './learn-keys.ts';
+import { printNotice } from './say.ts';
 
 export interface NewClusterOptions {
   readonly name?: string;
@@ -26,38 +26,41 @@ export interface NewClusterOptions {
 }
 
 /** A person's answers about a cluster that does not exist yet. */
-export interface Described {
+export interface NewClusterAnswers {
   readonly cluster: NewCluster;
   /** Keys that the person has compared. */
-  readonly hostKeys: readonly SeenKey[];
+  readonly hostKeys: readonly ScannedHostKey[];
 }
 
-const DATA = '/opt/starrocks-ha';
+const DEFAULT_DATA_FOLDER = '/opt/starrocks-ha';
 
 /**
  * Asks for what the options do not say, and proposes answers that the machines themselves give. A script is not asked, and
  * gets the defaults.
  * @param folder whose name the cluster gets if the options name none
  */
-export async function newCluster(options: NewClusterOptions, folder: string): Promise<Described> {
+export async function askForNewCluster(options: NewClusterOptions, folder: string): Promise<NewClusterAnswers> {
   const name =
-    options.name ?? (nameFrom(folder) || (await needed('Name of the cluster, such as analytics: ', '--name')));
-  const { typed, hosts } = await addresses(options.hosts);
-  const common = { name, hosts, version: options.version ?? RECOMMENDED };
+    options.name ?? (nameFrom(folder) || (await askRequired('Name of the cluster, such as analytics: ', '--name')));
+  const { typed, hosts } = await askAddresses(options.hosts);
+  const common = { name, hosts, version: options.version ?? RECOMMENDED_RELEASE };
   const { sshUser, data } = options;
   if (!canAsk() || (sshUser !== undefined && data !== undefined))
-    return { cluster: { ...common, ...access(sshUser ?? 'root'), ...folderOf(data ?? DATA) }, hostKeys: [] };
-  const ssh = await ownSsh(typed[0] ?? '');
+    return {
+      cluster: { ...common, ...sshSettings(sshUser ?? 'root'), ...folderOf(data ?? DEFAULT_DATA_FOLDER) },
+      hostKeys: [],
+    };
+  const ssh = await resolveSshConfig(typed[0] ?? '');
   // If ~/.ssh/config names no user for the machine, `ssh -G` prints the local user name.
   const likely = ssh.user === userInfo().username ? 'root' : ssh.user;
   const hostKeys = await keysOf(hosts, ssh.port);
-  let seen = await firstLook(hostKeys, sshUser === undefined ? [...new Set(['root', ssh.user])] : [sshUser]);
-  const user = sshUser ?? (await proposed('SSH user', '--ssh-user', seen.user ?? likely));
-  if (user !== seen.user) seen = await firstLook(hostKeys, [user]);
-  tellAccess(user, hosts, seen);
+  let seen = await probeNewMachines(hostKeys, sshUser === undefined ? [...new Set(['root', ssh.user])] : [sshUser]);
+  const user = sshUser ?? (await askWithDefault('SSH user', '--ssh-user', seen.user ?? likely));
+  if (user !== seen.user) seen = await probeNewMachines(hostKeys, [user]);
+  printAccessProblems(user, hosts, seen);
   const port = ssh.port === 22 ? {} : { port: ssh.port };
   return {
-    cluster: { ...common, ...access(user, port), ...folderOf(data ?? (await dataFolder(seen))) },
+    cluster: { ...common, ...sshSettings(user, port), ...folderOf(data ?? (await dataFolder(seen))) },
     hostKeys,
   };
 }
@@ -69,8 +72,8 @@ const nameFrom = (folder: string): string =>
     .replace(/[^a-z0-9]+/g, '-')
     .replace(/^[^a-z]+|-+$/g, '');
 
-async function needed(question: string, option: string): Promise<string> {
-  const answer = canAsk() ? await ask(question, option) : null;
+async function askRequired(question: string, option: string): Promise<string> {
+  const answer = canAsk() ? await askLine(question, option) : null;
   if (answer) return answer;
   throw new DeployError({
     code: 'E_INPUT',
@@ -79,27 +82,30 @@ async function needed(question: string, option: string): Promise<string> {
   });
 }
 
-async function proposed(question: string, option: string, proposal: string): Promise<string> {
-  return (await ask(`${question} [${proposal}]: `, option)) || proposal;
+async function askWithDefault(question: string, option: string, proposal: string): Promise<string> {
+  return (await askLine(`${question} [${proposal}]: `, option)) || proposal;
 }
 
 /** Resolves host names that the person types, and asks again if one has no address. */
-async function addresses(given: string | undefined): Promise<{ readonly typed: string[]; readonly hosts: string[] }> {
-  if (given !== undefined) return { typed: listedIn(given), hosts: listedIn(given).map(one => shortIpv6(one) ?? one) };
+async function askAddresses(
+  given: string | undefined,
+): Promise<{ readonly typed: string[]; readonly hosts: string[] }> {
+  if (given !== undefined)
+    return { typed: splitList(given), hosts: splitList(given).map(one => shortIpv6(one) ?? one) };
   for (;;) {
-    const typed = listedIn(await needed('Addresses of its machines, the founding one first: ', '--hosts'));
+    const typed = splitList(await askRequired('Addresses of its machines, the founding one first: ', '--hosts'));
     const found = await Promise.all(typed.map(addressOf));
     const unknown = typed.filter((_, at) => found[at] === null);
     if (unknown.length === 0) return { typed, hosts: found.flatMap(address => address ?? []) };
-    say(`${unknown.join(', ')}: no IPv4 address was found.`);
+    printNotice(`${unknown.join(', ')}: no IPv4 address was found.`);
   }
 }
 
 async function addressOf(name: string): Promise<string | null> {
   if (isIP(name) !== 0) return shortIpv6(name) ?? name;
-  const { hostname } = await ownSsh(name);
+  const { hostname } = await resolveSshConfig(name);
   const address = isIP(hostname) === 0 ? await lookUp(hostname) : (shortIpv6(hostname) ?? hostname);
-  if (address !== null) say(`${name} is ${address}.`);
+  if (address !== null) printNotice(`${name} is ${address}.`);
   return address;
 }
 
@@ -109,52 +115,58 @@ async function lookUp(name: string): Promise<string | null> {
 }
 
 /** Returns the host keys that the person agrees to; a machine that shows none is named. */
-async function keysOf(hosts: readonly string[], port: number): Promise<readonly SeenKey[]> {
-  say(`Asking ${plural(hosts.length, 'machine')} …`);
+async function keysOf(hosts: readonly string[], port: number): Promise<readonly ScannedHostKey[]> {
+  printNotice(`Asking ${plural(hosts.length, 'machine')} …`);
   const places = hosts.map(host => ({ host, port }));
-  const { keys, said } = await learnKeys(places, place => fetchHostKey(place, LOOK_SECONDS), {});
+  const { keys, said } = await scanAndConfirmHostKeys(
+    places,
+    place => fetchHostKey(place, FIRST_CONTACT_TIMEOUT_S),
+    {},
+  );
   return said === 'yes' ? keys : [];
 }
 
 /** Every user but root needs sudo: containers write as root. */
-const access = (user: string, more: { readonly port?: number } = {}): Pick<NewCluster, 'ssh'> =>
+const sshSettings = (user: string, more: { readonly port?: number } = {}): Pick<NewCluster, 'ssh'> =>
   user === 'root' && more.port === undefined
     ? {}
     : { ssh: { ...(user === 'root' ? {} : { user, sudo: true as const }), ...more } };
 
-const folderOf = (data: string): Pick<NewCluster, 'deploy_dir'> => (data === DATA ? {} : { deploy_dir: data });
+const folderOf = (data: string): Pick<NewCluster, 'deploy_dir'> =>
+  data === DEFAULT_DATA_FOLDER ? {} : { deploy_dir: data };
 
-function tellAccess(user: string, hosts: readonly string[], { machines }: FirstLook): void {
+function printAccessProblems(user: string, hosts: readonly string[], { machines }: NewMachinesProbe): void {
   if (machines.size === 0) {
-    say('No machine could be looked at, so the proposals are the usual answers.');
+    printNotice('No machine could be looked at, so the proposals are the usual answers.');
     return;
   }
   const closed = hosts.filter(host => !machines.has(host));
-  if (closed.length > 0) say(`${user} cannot log in to ${closed.join(', ')} yet.`);
+  if (closed.length > 0) printNotice(`${user} cannot log in to ${closed.join(', ')} yet.`);
   const weak = [...machines].flatMap(([host, { isRoot, sudo }]) => (isRoot || sudo ? [] : [host]));
-  if (weak.length > 0) say(`${user} needs sudo without a password on ${weak.join(', ')}: npm run doctor says how.`);
+  if (weak.length > 0)
+    printNotice(`${user} needs sudo without a password on ${weak.join(', ')}: npm run doctor says how.`);
 }
 
 const gb = (bytes: number): string => `${Math.floor(bytes / 1e9)} GB`;
 
-async function dataFolder({ machines }: FirstLook): Promise<string> {
+async function dataFolder({ machines }: NewMachinesProbe): Promise<string> {
   const disks = commonDisks([...machines.values()]);
   const free = disks.map(({ mount, free }) => `${mount} ${gb(free)}`).join(', ');
-  say(
+  printNotice(
     `Choose a large disk: to move the data later, a deploy copies all of it.${free === '' ? '' : ` Free on every machine: ${free}.`}`,
   );
   for (;;) {
-    const folder = await proposed('Folder for the data, on every machine', '--data', bestFolder(disks));
+    const folder = await askWithDefault('Folder for the data, on every machine', '--data', suggestDataFolder(disks));
     if (/^\/[^/]/.test(folder)) {
-      tellDisk(folder, disks);
+      printDiskOfFolder(folder, disks);
       return folder.replace(/\/+$/, '');
     }
-    say('Write an absolute path, such as /data/starrocks-ha.');
+    printNotice('Write an absolute path, such as /data/starrocks-ha.');
   }
 }
 
 /** Says on which disk the folder is, and whether another one has much more room. */
-function tellDisk(folder: string, disks: readonly Disk[]): void {
+function printDiskOfFolder(folder: string, disks: readonly Disk[]): void {
   const [own] = disks
     .filter(({ mount }) => `${folder}/`.startsWith(mount === '/' ? '/' : `${mount}/`))
     .toSorted((a, b) => b.mount.length - a.mount.length);
@@ -162,11 +174,11 @@ function tellDisk(folder: string, disks: readonly Disk[]): void {
   const where = own.mount === '/' ? 'the root disk' : `the disk of ${own.mount}`;
   const [best] = disks;
   const other = best !== undefined && best.free >= 2 * own.free ? ` ${best.mount} has ${gb(best.free)}.` : '';
-  say(`Data goes to ${folder}, on ${where}, with ${gb(own.free)} free.${other}`);
+  printNotice(`Data goes to ${folder}, on ${where}, with ${gb(own.free)} free.${other}`);
 }
 
 /** Disks with less free space are not proposed, except the root disk. */
-const SMALLEST = 20e9;
+const MIN_DISK_BYTES = 20e9;
 
 interface Disk {
   readonly mount: string;
@@ -175,20 +187,21 @@ interface Disk {
 }
 
 /** Disks that every machine has at the same place, the one with most room first. */
-export function commonDisks(machines: readonly NewMachine[]): Disk[] {
+export function commonDisks(machines: readonly NewMachineFacts[]): Disk[] {
   const [first, ...others] = machines;
   return [...(first?.free ?? [])]
     .filter(([mount]) => others.every(({ free }) => free.has(mount)))
     .map(([mount]) => ({ mount, free: Math.min(...machines.map(({ free }) => free.get(mount) ?? 0)) }))
-    .filter(({ mount, free }) => mount === '/' || free >= SMALLEST)
+    .filter(({ mount, free }) => mount === '/' || free >= MIN_DISK_BYTES)
     .sort((a, b) => b.free - a.free)
     .slice(0, 4);
 }
 
 /** The usual folder, unless another disk has much more room. */
-export function bestFolder(disks: readonly Disk[]): string {
+export function suggestDataFolder(disks: readonly Disk[]): string {
   const [best] = disks;
   const usual = disks.find(({ mount }) => mount === '/opt') ?? disks.find(({ mount }) => mount === '/');
-  if (best === undefined || best.mount === '/opt' || best.free < 2 * (usual?.free ?? 0) || best === usual) return DATA;
+  if (best === undefined || best.mount === '/opt' || best.free < 2 * (usual?.free ?? 0) || best === usual)
+    return DEFAULT_DATA_FOLDER;
   return `${best.mount}/starrocks-ha`;
 }

@@ -1,11 +1,11 @@
 /** Options that several commands have. */
 import { type Command, InvalidArgumentError } from 'commander';
-import { listedIn } from '../listed-in.ts';
-import { KNOWN_HOSTS } from '../repository/known-hosts-file.ts';
+import { splitList } from '../listed-in.ts';
+import { KNOWN_HOSTS_FILE } from '../repository/known-hosts-file.ts';
 
 /** Refuses an empty value: `--hosts "$HOST"` with an unset variable must not mean all hosts. */
 export function nonEmptyValue(value: string): string {
-  if (listedIn(value).length > 0) return value;
+  if (splitList(value).length > 0) return value;
   throw new InvalidArgumentError(
     'The value is empty. Check for a variable that is not set, or leave the option out to choose all.',
   );
@@ -20,7 +20,7 @@ function portNumber(value: string): number {
 export const OPTION = {
   generated: ['--generated <folder>', 'the compiled folder', 'generated'],
   cluster: ['--cluster <file>', 'the cluster file', 'cluster.yaml'],
-  knownHosts: ['--known-hosts <file>', "the machines' host keys", KNOWN_HOSTS],
+  knownHosts: ['--known-hosts <file>', "the machines' host keys", KNOWN_HOSTS_FILE],
   identity: [
     '--identity <file>',
     'private key, or the public half of one in ssh-agent; default: the text in SSH_PRIVATE_KEY, else the keys in ssh-agent and ~/.ssh',
@@ -62,7 +62,7 @@ export const withLookOptions = (command: Command): Command =>
     .option('--no-ssh', 'ask only StarRocks, and not the machines')
     .option('--ssh-user <name>', 'SSH user of the machines', 'root')
     .option('--ssh-port <number>', 'SSH port of the machines', portNumber, 22)
-    .option('--known-hosts <file>', 'host keys, besides those in ~/.ssh/known_hosts', KNOWN_HOSTS)
+    .option('--known-hosts <file>', 'host keys, besides those in ~/.ssh/known_hosts', KNOWN_HOSTS_FILE)
     .option(...OPTION.identity);
 
 /** Adds the logins that count only together with `--address`. */

@@ -3,12 +3,12 @@ import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { DeployError } from '../error.ts';
-import { agentKeys } from '../ssh/agent-keys.ts';
-import { CONFIG_NOT_READ, cannotUse } from '../ssh/credentials.ts';
+import { listAgentKeys } from '../ssh/agent-keys.ts';
+import { SSH_CONFIG_NOT_READ_HINT, unusableKeysNote } from '../ssh/credentials.ts';
 import { Keyring } from '../ssh/keyring.ts';
-import { typeOf } from '../ssh/known-hosts.ts';
-import { agentKey, FileKey, isUsable } from '../ssh/own-key.ts';
-import { needsPassphrase, publicHalf, readPrivateKey } from '../ssh/private-key.ts';
+import { keyTypeOf } from '../ssh/known-hosts.ts';
+import { agentKey, FileKey, isSupportedKey } from '../ssh/own-key.ts';
+import { needsPassphrase, publicKeyOf, readPrivateKey } from '../ssh/private-key.ts';
 import { askHidden, canAsk } from './ask.ts';
 
 /** The default file names of ssh-keygen. */
@@ -21,17 +21,17 @@ let last: { readonly identity: string | undefined; readonly keys: Promise<Keyrin
  * and in ~/.ssh. Later calls return the same keys, so the person types a passphrase once.
  * @throws DeployError E_NO_KEY, E_KEY_FORMAT
  */
-export function ownKeys(identity: string | undefined): Promise<Keyring> {
-  if (last === null || last.identity !== identity) last = { identity, keys: found(identity) };
+export function loadUserKeys(identity: string | undefined): Promise<Keyring> {
+  if (last === null || last.identity !== identity) last = { identity, keys: findKeys(identity) };
   return last.keys;
 }
 
-async function found(identity: string | undefined): Promise<Keyring> {
+async function findKeys(identity: string | undefined): Promise<Keyring> {
   const given = process.env['SSH_PRIVATE_KEY'];
-  if (identity === undefined && given) return new Keyring([await opened(given, 'SSH_PRIVATE_KEY')]);
+  if (identity === undefined && given) return new Keyring([await unlockKey(given, 'SSH_PRIVATE_KEY')]);
   const socket = process.env['SSH_AUTH_SOCK'];
-  const agent: Agent = { socket: socket ?? '', keys: socket ? await agentKeys(socket) : [] };
-  return identity === undefined ? all(agent) : chosen(identity, agent);
+  const agent: Agent = { socket: socket ?? '', keys: socket ? await listAgentKeys(socket) : [] };
+  return identity === undefined ? loadDefaultKeys(agent) : loadIdentity(identity, agent);
 }
 
 interface Agent {
@@ -41,24 +41,24 @@ interface Agent {
 }
 
 /** The file may also be the public half of a key in ssh-agent. Then the agent signs, and needs no passphrase. */
-async function chosen(file: string, { socket, keys }: Agent): Promise<Keyring> {
+async function loadIdentity(file: string, { socket, keys }: Agent): Promise<Keyring> {
   const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
     throw noKey(`The private key ${file} cannot be read: ${error.code ?? error}.`);
   });
-  const publicKey = publicHalf(text) ?? (await publicFile(file)) ?? publicLine(text);
-  const held = keys.find(key => publicKey?.equals(key) === true && isUsable(key));
+  const publicKey = publicKeyOf(text) ?? (await publicFile(file)) ?? publicLine(text);
+  const held = keys.find(key => publicKey?.equals(key) === true && isSupportedKey(key));
   const locked = publicLine(text) !== null || needsPassphrase(text, null);
-  const key = held !== undefined && locked ? agentKey(socket, held) : await opened(text, file);
-  return new Keyring([key], others([file]));
+  const key = held !== undefined && locked ? agentKey(socket, held) : await unlockKey(text, file);
+  return new Keyring([key], unsupportedKeysBeside([file]));
 }
 
 /** As OpenSSH does: first keys of ssh-agent that are also in ~/.ssh, then its others, then those that only ~/.ssh has. */
-async function all({ socket, keys }: Agent): Promise<Keyring> {
+async function loadDefaultKeys({ socket, keys }: Agent): Promise<Keyring> {
   const paths = DEFAULTS.map(name => join(homedir(), '.ssh', name));
   const read = await Promise.all(paths.map(path => fileKey(path).catch((error: unknown) => error)));
   const files = read.filter(one => one instanceof FileKey);
   const holds = (own: FileKey, key: Buffer) => own.publicKey?.equals(key) === true;
-  const usable = keys.filter(isUsable);
+  const usable = keys.filter(isSupportedKey);
   // Programs that keep keys themselves leave only the public half in ~/.ssh.
   const publicKeys = await Promise.all(paths.map(publicFile));
   const inBoth = usable.filter(key =>
@@ -71,13 +71,16 @@ async function all({ socket, keys }: Agent): Promise<Keyring> {
       // A key whose public half is unknown can be offered only after its passphrase was typed.
       .toSorted((a, b) => Number(a.publicKey === null) - Number(b.publicKey === null)),
   ];
-  const unusable = [...new Set(keys.filter(key => !isUsable(key)).map(kindInAgent)), ...others(paths)];
+  const unusable = [
+    ...new Set(keys.filter(key => !isSupportedKey(key)).map(kindInAgent)),
+    ...unsupportedKeysBeside(paths),
+  ];
   if (ordered.length > 0) return new Keyring(ordered, unusable);
   const damaged = read.find(one => one instanceof DeployError);
   throw (
     damaged ??
     noKey(
-      `No SSH key was found: SSH_PRIVATE_KEY is empty, ssh-agent offers no key, and ~/.ssh has no id_ed25519, id_ecdsa or id_rsa.${cannotUse(unusable)}`,
+      `No SSH key was found: SSH_PRIVATE_KEY is empty, ssh-agent offers no key, and ~/.ssh has no id_ed25519, id_ecdsa or id_rsa.${unusableKeysNote(unusable)}`,
     )
   );
 }
@@ -98,11 +101,11 @@ const publicFile = (path: string): Promise<Buffer | null> =>
 function publicLine(text: string): Buffer | null {
   const [type, base64 = ''] = text.trim().split(/\s+/);
   const blob = Buffer.from(base64, 'base64');
-  return typeOf(blob) === type && type !== '' ? blob : null;
+  return keyTypeOf(blob) === type && type !== '' ? blob : null;
 }
 
 /** Names the certificates and security keys beside these files, which `ssh` would use and this program cannot. */
-function others(paths: readonly string[]): string[] {
+function unsupportedKeysBeside(paths: readonly string[]): string[] {
   const names = paths.flatMap(path => [
     [`${path}-cert.pub`, 'certificate'],
     [`${path}_sk`, 'security key'],
@@ -111,7 +114,7 @@ function others(paths: readonly string[]): string[] {
 }
 
 const kindInAgent = (key: Buffer): string => {
-  const type = typeOf(key);
+  const type = keyTypeOf(key);
   return `${/-cert-v\d+@/.test(type) ? 'the certificate' : `the ${type} key`} in ssh-agent`;
 };
 
@@ -119,11 +122,11 @@ const noKey = (message: string): DeployError =>
   new DeployError({
     code: 'E_NO_KEY',
     message,
-    hint: `Load a key with \`ssh-add FILE\`, or choose one with \`--identity FILE\`. ${CONFIG_NOT_READ}`,
+    hint: `Load a key with \`ssh-add FILE\`, or choose one with \`--identity FILE\`. ${SSH_CONFIG_NOT_READ_HINT}`,
   });
 
 /** Asks for the passphrase at once, because an explicitly chosen key has to work. @throws DeployError E_KEY_FORMAT */
-async function opened(text: string, source: string): Promise<FileKey> {
+async function unlockKey(text: string, source: string): Promise<FileKey> {
   const key = new FileKey(source, text, null, () => passphraseOf(text, source));
   if (key.state === 'locked') await key.unlock();
   if (key.state === 'closed') readPrivateKey(text, process.env['SSH_PASSPHRASE'] || null);

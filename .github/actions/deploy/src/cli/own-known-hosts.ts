@@ -9,13 +9,13 @@ import { type KnownHosts, parseKnownHosts } from '../ssh/known-hosts.ts';
  * file has none.
  * @throws DeployError E_KNOWN_HOSTS with the line
  */
-export async function ownKnownHosts(file: string): Promise<KnownHosts> {
+export async function readProjectAndUserKnownHosts(file: string): Promise<KnownHosts> {
   const own = await readFile(join(homedir(), '.ssh', 'known_hosts'), 'utf8').catch(() => '');
-  return [...(await readKnownHosts(file)), ...own.split('\n').flatMap(usable)];
+  return [...(await readKnownHosts(file)), ...own.split('\n').flatMap(parseLineOrSkip)];
 }
 
 /** Skips broken lines, as OpenSSH does, and lines of certificate authorities, which name no host key. */
-function usable(line: string): KnownHosts {
+function parseLineOrSkip(line: string): KnownHosts {
   try {
     return parseKnownHosts(line);
   } catch {

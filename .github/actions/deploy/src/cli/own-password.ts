@@ -1,38 +1,42 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../error.ts';
-import { readDesired } from '../repository/desired.ts';
+import { readDesiredState } from '../repository/desired.ts';
 import { secretValue } from '../repository/secret-value.ts';
-import { newVariableOf } from '../run/new-password.ts';
-import { bounded } from '../starrocks/cluster-state.ts';
-import { reachedFes } from '../starrocks/leader-session.ts';
-import { aboutPassword, login } from '../starrocks/login.ts';
+import { newPasswordVariable } from '../run/new-password.ts';
+import { withNodeStreams } from '../starrocks/cluster-state.ts';
+import { reachableFes } from '../starrocks/leader-session.ts';
+import { isPasswordError, logInToFe } from '../starrocks/login.ts';
 import { VERBS, type Verb } from '../verbs.ts';
-import { ROOT } from '../world/place.ts';
+import { ROOT_USER } from '../world/place.ts';
 import { askHidden, canAsk } from './ask.ts';
-import { feWays, ownReach, type SiteOptions } from './site.ts';
+import { type ClusterAccessOptions, feRoutesOverSsh, openUserPool } from './site.ts';
 
 /** The cluster's answer to a password. `new`: its user has none yet. `unknown`: no FE answers. */
 type Verdict = 'right' | 'wrong' | 'new' | 'unknown';
-export type Try = (password: string | null) => Promise<Verdict>;
+export type PasswordCheck = (password: string | null) => Promise<Verdict>;
 
 const TRIES = 3;
 
 /** Passwords by compiled folder, so that a person types each only once. */
 const typed = new Map<string, string>();
 
-type Options = Pick<SiteOptions, 'generated' | 'knownHosts' | 'identity'>;
+type Options = Pick<ClusterAccessOptions, 'generated' | 'knownHosts' | 'identity'>;
 
 /**
  * Asks for the StarRocks password that the environment lacks, and tries each answer against the cluster.
  * @returns null if the environment has it, the cluster needs none, or nobody answers: the run then says what to set
  */
-export async function ownPassword(mode: Verb, options: Options, attempt?: Try): Promise<string | null> {
+export async function askStarRocksPassword(
+  mode: Verb,
+  options: Options,
+  attempt?: PasswordCheck,
+): Promise<string | null> {
   const known = typed.get(options.generated);
   if (known !== undefined || !canAsk()) return known ?? null;
-  const { cluster } = await readDesired(options.generated);
-  const { user = ROOT, password_env: variable } = cluster;
+  const { cluster } = await readDesiredState(options.generated);
+  const { user = ROOT_USER, password_env: variable } = cluster;
   if (variable === null || secretValue(process.env[variable]) !== '') return null;
-  const verdictOn = attempt ?? (password => tried(password, cluster, options));
+  const verdictOn = attempt ?? (password => checkPassword(password, cluster, options));
   // The user may have no password yet.
   if (VERBS[mode].setsPassword && (await verdictOn(null)) === 'right') return null;
   const question = `StarRocks password of ${user} on ${cluster.cluster}`;
@@ -54,11 +58,11 @@ export async function ownPassword(mode: Verb, options: Options, attempt?: Try): 
 }
 
 /** Asks twice for a new password. @returns null if the environment has it, or nobody answers */
-export async function newPassword(generated: string, name: string | undefined): Promise<string | null> {
-  const { cluster } = await readDesired(generated);
-  const { user = ROOT, password_env } = cluster;
+export async function askNewPassword(generated: string, name: string | undefined): Promise<string | null> {
+  const { cluster } = await readDesiredState(generated);
+  const { user = ROOT_USER, password_env } = cluster;
   if (password_env === null) return null;
-  const variable = name ?? newVariableOf(password_env);
+  const variable = name ?? newPasswordVariable(password_env);
   const known = typed.get(`${generated}\0new`);
   if (secretValue(process.env[variable]) !== '' || known !== undefined || !canAsk()) return known ?? null;
   for (let left = TRIES; left > 0; left -= 1) {
@@ -73,19 +77,19 @@ export async function newPassword(generated: string, name: string | undefined): 
   return null;
 }
 
-async function tried(password: string | null, cluster: ClusterJson, options: Options): Promise<Verdict> {
-  const { user = ROOT, timeouts, fe_ports } = cluster;
+async function checkPassword(password: string | null, cluster: ClusterJson, options: Options): Promise<Verdict> {
+  const { user = ROOT_USER, timeouts, fe_ports } = cluster;
   const timeoutMs = timeouts.query * 1000;
-  const reach = await ownReach(options, timeouts.ssh);
+  const reach = await openUserPool(options, timeouts.ssh);
   try {
-    for (const ask of await reachedFes(feWays(cluster, reach))) {
+    for (const ask of await reachableFes(feRoutesOverSsh(cluster, reach))) {
       try {
-        const { root_open } = await bounded(ask, fe_ports.query_port, { timeoutMs }, connect =>
-          login({ connect, user, password, timeoutMs }),
+        const { root_open } = await withNodeStreams(ask, fe_ports.query_port, { timeoutMs }, connect =>
+          logInToFe({ connect, user, password, timeoutMs }),
         );
         return root_open ? 'new' : 'right';
       } catch (error) {
-        if (aboutPassword(error)) return 'wrong';
+        if (isPasswordError(error)) return 'wrong';
       }
     }
     return 'unknown';

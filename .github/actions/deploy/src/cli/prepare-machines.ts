@@ -1,18 +1,18 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { plural } from '#compiler/diagnostics/counted.ts';
-import { addressRange } from '../report/address-range.ts';
+import { addressRangeText } from '../report/address-range.ts';
 import { newNote } from '../report/note.ts';
 import { noteOnScreen } from '../report/note-screen.ts';
-import { hostsOf, type Lacking, lackingOn, preparationText } from '../report/preparation-text.ts';
-import type { Examination, ExaminedMachine, Examiner } from '../run/examine.ts';
+import { hostsToPrepare, preparationLines, type SafeFixOnHost, safeFixesOn } from '../report/preparation-text.ts';
+import type { Examination, ExaminedMachine, MachineExaminer } from '../run/examine.ts';
 import { askYesNo, canAsk } from './ask.ts';
-import { say } from './say.ts';
+import { printNotice } from './say.ts';
 
 /** Returns the problems that `doctor --fix` can fix. Skips machines that another run has locked. */
-export const lackingIn = ({ machines }: Examination): Lacking[] =>
-  machines.flatMap(({ host, machine, found }) => (machine.lock === null ? lackingOn(host.address, found) : []));
+export const fixableProblems = ({ machines }: Examination): SafeFixOnHost[] =>
+  machines.flatMap(({ host, machine, found }) => (machine.lock === null ? safeFixesOn(host.address, found) : []));
 
-type Preparer = Pick<Examiner, 'look' | 'make'>;
+type Preparer = Pick<MachineExaminer, 'look' | 'make'>;
 
 /**
  * Lists the fixes that the machines need, asks once, and applies them.
@@ -24,20 +24,20 @@ export async function prepareMachines(
   seen: Examination,
   { yes = false }: { readonly yes?: boolean },
 ): Promise<Examination | null> {
-  const lacking = lackingIn(seen);
+  const lacking = fixableProblems(seen);
   if (lacking.length === 0) return null;
-  const hosts = hostsOf(lacking);
+  const hosts = hostsToPrepare(lacking);
   const machines = plural(hosts.length, 'machine');
-  say(`To prepare ${hosts.length === 1 ? hosts[0] : `${machines} (${addressRange(hosts)})`}:`);
-  for (const line of preparationText(lacking)) say(line);
-  if (!yes && !canAsk()) say('Nothing was changed: nobody can answer here. `--yes` agrees to these changes.');
+  printNotice(`To prepare ${hosts.length === 1 ? hosts[0] : `${machines} (${addressRangeText(hosts)})`}:`);
+  for (const line of preparationLines(lacking)) printNotice(line);
+  if (!yes && !canAsk()) printNotice('Nothing was changed: nobody can answer here. `--yes` agrees to these changes.');
   if (!yes && !(canAsk() && (await askYesNo(`Make these changes on ${machines}, as root?`)))) return null;
-  say('Working. Packages may take some minutes …');
+  printNotice('Working. Packages may take some minutes …');
   const failures = new Map<string, string[]>();
   const done = await Promise.all(seen.machines.map(one => prepareOne(examiner, one, { lacking, failures })));
   const notes = [...failures].map(([message, places]) => newNote({ severity: 'error', places, message }));
-  for (const line of notes.flatMap(note => noteOnScreen(note, 'never'))) say(line);
-  return settled(examiner, new Set(done.flat()));
+  for (const line of notes.flatMap(note => noteOnScreen(note, 'never'))) printNotice(line);
+  return examineUntilSettled(examiner, new Set(done.flat()));
 }
 
 const key = (host: string, check: string): string => `${host} ${check}`;
@@ -49,7 +49,7 @@ const key = (host: string, check: string): string => `${host} ${check}`;
 async function prepareOne(
   examiner: Preparer,
   machine: ExaminedMachine,
-  { lacking, failures }: { readonly lacking: readonly Lacking[]; readonly failures: Map<string, string[]> },
+  { lacking, failures }: { readonly lacking: readonly SafeFixOnHost[]; readonly failures: Map<string, string[]> },
 ): Promise<string[]> {
   const { address } = machine.host;
   const done: string[] = [];
@@ -65,11 +65,11 @@ async function prepareOne(
 /** A clock, for example, is right only some seconds after its program has started. */
 const PAUSES = [0, 3000, 10_000];
 
-async function settled(examiner: Preparer, done: ReadonlySet<string>): Promise<Examination> {
+async function examineUntilSettled(examiner: Preparer, done: ReadonlySet<string>): Promise<Examination> {
   for (const pause of PAUSES.slice(0, -1)) {
     await sleep(pause);
     const seen = await examiner.look();
-    if (!lackingIn(seen).some(({ host, found }) => done.has(key(host, found.name)))) return seen;
+    if (!fixableProblems(seen).some(({ host, found }) => done.has(key(host, found.name)))) return seen;
   }
   await sleep(PAUSES.at(-1));
   return examiner.look();

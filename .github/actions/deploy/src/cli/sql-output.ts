@@ -1,32 +1,32 @@
 import { plural } from '#compiler/diagnostics/counted.ts';
 import { DeployError } from '../error.ts';
 import { problemText } from '../report/problem-text.ts';
-import { resultTable, vertical } from '../report/result-table.ts';
-import { jsonRows, tabbed } from '../report/result-text.ts';
+import { resultTable, verticalTable } from '../report/result-table.ts';
+import { jsonRowFormatter, tabSeparatedLine } from '../report/result-text.ts';
 import { visibleLine } from '../safe-text/visible.ts';
-import { StatementError, type Value } from '../starrocks/answer.ts';
+import { type SqlValue, StatementError } from '../starrocks/answer.ts';
 import type { LeaderSession } from '../starrocks/leader-session.ts';
 import type { TypedStatement } from '../starrocks/split-statements.ts';
-import { written } from './named-lines.ts';
+import { writeWithBackpressure } from './named-lines.ts';
 
 /** `table` for a person, the others for programs. */
-export type Form = 'table' | 'tabs' | 'json';
+export type SqlOutputFormat = 'table' | 'tabs' | 'json';
 
-type Row = readonly Value[];
+type Row = readonly SqlValue[];
 type Rows = AsyncIterator<Row>;
 
 /** Rows that are held in memory before they are printed. */
-const AT_ONCE = 1000;
+const BATCH_ROWS = 1000;
 
 /**
  * Runs a statement and prints what it returns.
  * @param signal ends the printing
  * @throws StatementError, DeployError
  */
-export async function runStatement(
+export async function runAndPrintStatement(
   session: LeaderSession,
   statement: TypedStatement,
-  form: Form,
+  form: SqlOutputFormat,
   signal?: AbortSignal,
 ): Promise<void> {
   const begun = performance.now();
@@ -34,12 +34,13 @@ export async function runStatement(
   const took = () => `(${((performance.now() - begun) / 1000).toFixed(2)} s)\n`;
   if (columns === null) return form === 'table' ? print(`OK, ${plural(affected, 'row')} changed ${took()}`) : undefined;
   const all = rows[Symbol.asyncIterator]();
-  const some = () => taken(all, signal);
+  const some = () => nextRows(all, signal);
   if (form === 'tabs') {
-    await print(tabbed(columns));
-    for (let part = await some(); part.length > 0; part = await some()) await print(part.map(tabbed).join(''));
+    await print(tabSeparatedLine(columns));
+    for (let part = await some(); part.length > 0; part = await some())
+      await print(part.map(tabSeparatedLine).join(''));
   } else if (form === 'json') {
-    const object = jsonRows(columns);
+    const object = jsonRowFormatter(columns);
     let before = '[';
     for (let part = await some(); part.length > 0; part = await some()) {
       await print(`${before}\n${part.map(object).join(',\n')}`);
@@ -48,12 +49,12 @@ export async function runStatement(
     await print(before === '[' ? '[]\n' : '\n]\n');
   } else {
     let part = await some();
-    const isAll = part.length < AT_ONCE;
+    const isAll = part.length < BATCH_ROWS;
     const room = process.stdout.columns || 80;
-    const table = statement.vertical ? vertical(columns) : resultTable(columns, part, { isAll, room });
+    const table = statement.vertical ? verticalTable(columns) : resultTable(columns, part, { isAll, room });
     let count = 0;
     await print(part.length === 0 ? '' : table.head);
-    for (; part.length > 0; part = part.length < AT_ONCE ? [] : await some()) {
+    for (; part.length > 0; part = part.length < BATCH_ROWS ? [] : await some()) {
       await print(table.rows(part));
       count += part.length;
     }
@@ -61,9 +62,9 @@ export async function runStatement(
   }
 }
 
-async function taken(rows: Rows, signal: AbortSignal | undefined): Promise<Row[]> {
+async function nextRows(rows: Rows, signal: AbortSignal | undefined): Promise<Row[]> {
   const part: Row[] = [];
-  while (part.length < AT_ONCE) {
+  while (part.length < BATCH_ROWS) {
     const next = signal?.aborted === true ? await rows.return?.() : await rows.next();
     if (next === undefined || next.done === true) break;
     part.push(next.value);
@@ -71,10 +72,10 @@ async function taken(rows: Rows, signal: AbortSignal | undefined): Promise<Row[]
   return part;
 }
 
-const print = async (text: string): Promise<void> => written(process.stdout, text);
+const print = async (text: string): Promise<void> => writeWithBackpressure(process.stdout, text);
 
 /** Returns the text of an error of StarRocks or of a DeployError. @throws any other error, because that is a bug */
-export function said(error: unknown): string {
+export function sqlErrorText(error: unknown): string {
   if (error instanceof StatementError) return `${error.message.trimEnd().split('\n').map(visibleLine).join('\n')}\n`;
   if (error instanceof DeployError) return `${problemText(error.problem)}\n`;
   throw error;

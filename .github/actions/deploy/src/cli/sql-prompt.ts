@@ -2,7 +2,7 @@ import { createInterface, type Interface } from 'node:readline';
 import { DeployError } from '../error.ts';
 import type { LeaderSession } from '../starrocks/leader-session.ts';
 import { splitStatements } from '../starrocks/split-statements.ts';
-import { runStatement, said } from './sql-output.ts';
+import { runAndPrintStatement, sqlErrorText } from './sql-output.ts';
 
 const HELP = `End statements with ; or, to see each column on a line of its own, with \\G.
 Ctrl-C cancels a statement, Ctrl-D leaves, and arrow up brings statements back.
@@ -12,11 +12,11 @@ Ctrl-C cancels a statement, Ctrl-D leaves, and arrow up brings statements back.
 const HISTORY = 1000;
 
 /** Lets a person type statements until Ctrl-D. @returns the exit code */
-export function prompt(session: LeaderSession, name: string): Promise<number> {
+export function runSqlPrompt(session: LeaderSession, name: string): Promise<number> {
   process.stdout.write(`Connected to ${session.address} as ${session.user}.\n${HELP}`);
   const terminal = { input: process.stdin, output: process.stdout, terminal: true, historySize: HISTORY };
   const reader = createInterface(terminal);
-  const memory = new Memory(reader);
+  const memory = new StatementHistory(reader);
   /** Input since the last statement. */
   let typed = '';
   let running: AbortController | null = null;
@@ -39,10 +39,10 @@ export function prompt(session: LeaderSession, name: string): Promise<number> {
         const cancelled = new AbortController();
         let cancelling: Promise<void> | undefined;
         running = cancelled;
-        const done = runStatement(session, statement, 'table', cancelled.signal).catch(error => {
+        const done = runAndPrintStatement(session, statement, 'table', cancelled.signal).catch(error => {
           // If StarRocks does not cancel the statement, the session is closed, which throws.
           const isCut = cancelled.signal.aborted && error instanceof DeployError;
-          process.stdout.write(isCut ? 'Cancelled.\n' : said(error));
+          process.stdout.write(isCut ? 'Cancelled.\n' : sqlErrorText(error));
         });
         cancelled.signal.addEventListener('abort', () => {
           cancelling = session.cancel(done);
@@ -80,7 +80,7 @@ export function prompt(session: LeaderSession, name: string): Promise<number> {
 }
 
 /** Makes the arrow keys recall whole statements instead of single lines. */
-class Memory {
+class StatementHistory {
   #lines: string[] = [];
   #statements: string[] = [];
   #list: string[] = [];

@@ -1,7 +1,7 @@
 import { encodingOf } from '#compiler/source/decode.ts';
-import { lineAt } from '#compiler/source/span.ts';
+import { lineNumberAt } from '#compiler/source/span.ts';
 import { DeployError } from '../error.ts';
-import { openPart, splitStatements, type TypedStatement } from '../starrocks/split-statements.ts';
+import { findUnclosedPart, splitStatements, type TypedStatement } from '../starrocks/split-statements.ts';
 
 /** The replacement character, which a decoder writes for invalid bytes. */
 const LOST = '\ufffd';
@@ -11,12 +11,12 @@ const LOST = '\ufffd';
  * @param script the bytes of standard input, or the words of the command line
  * @throws DeployError E_SQL_SCRIPT if characters would be lost, or if a quote, a comment or a `$$` body has no end
  */
-export function statementsOfScript(script: Uint8Array | string): readonly TypedStatement[] {
+export function parseSqlScript(script: Uint8Array | string): readonly TypedStatement[] {
   const text = `${typeof script === 'string' ? checkedWords(script) : decoded(script)}\n;`;
   const { statements, rest } = splitStatements(text);
   if (rest === '') return statements;
-  const { sign, index } = openPart(rest);
-  const line = lineAt(text, text.length - rest.length + index);
+  const { sign, index } = findUnclosedPart(rest);
+  const line = lineNumberAt(text, text.length - rest.length + index);
   throw refused(`The ${sign} in line ${line} is never closed.`, 'Close it, or look for one too many above it.');
 }
 
@@ -36,7 +36,7 @@ function decoded(bytes: Uint8Array): string {
   } catch {
     const text = new TextDecoder(encoding).decode(bytes);
     throw refused(
-      `Line ${lineAt(text, text.indexOf(LOST))} of the script is not ${encoding.toUpperCase()}.`,
+      `Line ${lineNumberAt(text, text.indexOf(LOST))} of the script is not ${encoding.toUpperCase()}.`,
       'Convert the script to UTF-8, for example with `iconv -f GBK -t UTF-8`.',
     );
   }

@@ -1,6 +1,6 @@
 import { DeployError } from '../error.ts';
 import { secretValue } from '../repository/secret-value.ts';
-import { aboutPassword } from '../starrocks/login.ts';
+import { isPasswordError } from '../starrocks/login.ts';
 import { SqlFailure } from '../starrocks/sql-failure.ts';
 import { askHidden, canAsk } from './ask.ts';
 
@@ -21,7 +21,7 @@ interface Where {
  * @param variable the environment variable with the password
  * @throws DeployError E_SQL_LOGIN if nobody is there to ask, or the right password was not typed
  */
-export async function withPassword<W extends Where, T>(
+export async function withPasswordPrompt<W extends Where, T>(
   where: W,
   work: (access: W & { readonly password: string | null }) => Promise<T>,
   variable = VARIABLE,
@@ -41,7 +41,7 @@ export async function withPassword<W extends Where, T>(
 }
 
 const isDenied = (error: unknown): error is DeployError =>
-  aboutPassword(error) || (error instanceof SqlFailure && error.fault === 'access-denied');
+  isPasswordError(error) || (error instanceof SqlFailure && error.fault === 'access-denied');
 
 const denied = ({ message }: DeployError, variable: string): DeployError =>
   new DeployError({

@@ -1,14 +1,14 @@
 import { runVerb, type VerbInput } from '../dispatch.ts';
-import type { Colour } from '../report/colour.ts';
+import type { ColourMode } from '../report/colour.ts';
 import { liveProgress, type ProgressView, plainProgress } from '../report/progress.ts';
 import type { RunReport } from '../report/run-report.ts';
-import { isBad } from '../report/verdict.ts';
-import { telling } from '../run/telling.ts';
+import { isFailedOutcome } from '../report/verdict.ts';
+import { trackProgress } from '../run/telling.ts';
 import type { Verb } from '../verbs.ts';
-import { hideForQuestions } from './ask.ts';
-import { ownKeys } from './own-keys.ts';
-import { newPassword, ownPassword } from './own-password.ts';
-import { hostsOf } from './site.ts';
+import { hideDuringQuestions } from './ask.ts';
+import { loadUserKeys } from './own-keys.ts';
+import { askNewPassword, askStarRocksPassword } from './own-password.ts';
+import { hostsInOption } from './site.ts';
 
 /** The options of all verbs, as commander parses them. */
 export interface TerminalOptions {
@@ -45,12 +45,12 @@ export interface TerminalOptions {
 
 const FRAMES_MS = 200;
 
-export const colourOfTerminal = (): Colour => (process.stdout.isTTY && !process.env['NO_COLOR'] ? 'always' : 'never');
+export const terminalColour = (): ColourMode => (process.stdout.isTTY && !process.env['NO_COLOR'] ? 'always' : 'never');
 
 /** Runs with progress on standard error; Ctrl-C ends it cleanly. */
-export async function reportInTerminal(mode: Verb, options: TerminalOptions, approved = ''): Promise<RunReport> {
-  const view = progressView(colourOfTerminal());
-  hideForQuestions(() => view.hide());
+export async function runWithProgress(mode: Verb, options: TerminalOptions, approved = ''): Promise<RunReport> {
+  const view = progressView(terminalColour());
+  hideDuringQuestions(() => view.hide());
   const ticking = setInterval(() => view.tick(), FRAMES_MS);
   const cancel = new AbortController();
   const stop = () => {
@@ -59,26 +59,30 @@ export async function reportInTerminal(mode: Verb, options: TerminalOptions, app
   };
   process.once('SIGINT', stop).once('SIGTERM', stop);
   try {
-    const input = { ...(await inputOf(mode, options)), approved, password: await ownPassword(mode, options) };
-    return await runVerb(input, { env: process.env, onProgress: telling(view), signal: cancel.signal });
+    const input = {
+      ...(await verbInputFromOptions(mode, options)),
+      approved,
+      password: await askStarRocksPassword(mode, options),
+    };
+    return await runVerb(input, { env: process.env, onProgress: trackProgress(view), signal: cancel.signal });
   } finally {
-    hideForQuestions(() => () => undefined);
+    hideDuringQuestions(() => () => undefined);
     view.done();
     clearInterval(ticking);
     process.removeListener('SIGINT', stop).removeListener('SIGTERM', stop);
   }
 }
 
-export async function inputOf(mode: Verb, options: TerminalOptions): Promise<VerbInput> {
+export async function verbInputFromOptions(mode: Verb, options: TerminalOptions): Promise<VerbInput> {
   return {
     mode,
     generated: options.generated,
     clusterFile: options.cluster,
     knownHosts: options.knownHosts,
-    credentials: await ownKeys(options.identity),
+    credentials: await loadUserKeys(options.identity),
     password: null,
     token: null,
-    hosts: hostsOf(options),
+    hosts: hostsInOption(options),
     service: options.service ?? '',
     reason: options.reason ?? '',
     approved: '',
@@ -94,14 +98,15 @@ export async function inputOf(mode: Verb, options: TerminalOptions): Promise<Ver
     prove: options.prove === true,
     getNewPassword: async () => ({
       variable: options.newPasswordEnv ?? null,
-      value: await newPassword(options.generated, options.newPasswordEnv),
+      value: await askNewPassword(options.generated, options.newPasswordEnv),
     }),
   };
 }
 
-export const exitCode = ({ outcome }: RunReport): number => (isBad(outcome) ? 1 : outcome === 'differs' ? 2 : 0);
+export const exitCodeOfReport = ({ outcome }: RunReport): number =>
+  isFailedOutcome(outcome) ? 1 : outcome === 'differs' ? 2 : 0;
 
-function progressView(colour: Colour): ProgressView {
+function progressView(colour: ColourMode): ProgressView {
   const { stderr } = process;
   const write = (text: string) => void stderr.write(text);
   if (!stderr.isTTY) return plainProgress({ write });

@@ -1,16 +1,16 @@
 import { readFile } from 'node:fs/promises';
-import { confIn } from '#compiler/command/compiled-folder.ts';
-import { writeWhole } from '#compiler/command/write-whole.ts';
+import { readCompiledConf } from '#compiler/command/compiled-folder.ts';
+import { writeFileAtomically } from '#compiler/command/write-whole.ts';
 import { compile } from '#compiler/compile.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { inCleanForm } from '#compiler/forms/format.ts';
+import { formatUnchecked } from '#compiler/forms/format.ts';
 import { beLabel } from '#compiler/ports/names.ts';
 import { rewritePorts, type WantedPorts } from '#compiler/ports/rewrite.ts';
 import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError } from '../error.ts';
 
 /** The cluster file with other ports, and the places in it where a person has to write them. */
-interface Written {
+interface RewrittenClusterFile {
   readonly text: string;
   readonly unplaced: readonly string[];
 }
@@ -21,8 +21,13 @@ interface Written {
  * @param conf returns the lines of its conf files
  * @throws DeployError E_NOT_WRITTEN
  */
-export function withPorts(text: string, wanted: WantedPorts, before: ClusterJson, conf?: () => string): Written {
-  const { text: next, unplaced } = rewritePorts(inCleanForm(text), wanted);
+export function withChangedPorts(
+  text: string,
+  wanted: WantedPorts,
+  before: ClusterJson,
+  conf?: () => string,
+): RewrittenClusterFile {
+  const { text: next, unplaced } = rewritePorts(formatUnchecked(text), wanted);
   const { clusterJson, diagnostics } = compile({
     ...{ file: 'cluster.yaml', text: next, previous: JSON.stringify(before) },
     ...(conf === undefined ? {} : { conf }),
@@ -36,7 +41,7 @@ export function withPorts(text: string, wanted: WantedPorts, before: ClusterJson
   throw new DeployError({
     code: 'E_NOT_WRITTEN',
     message: `The cluster file was not changed, because these ports cannot be written into it: ${why}`,
-    hint: `Write them yourself: ${lines(wanted).join('; ')}.`,
+    hint: `Write them yourself: ${describePorts(wanted).join('; ')}.`,
   });
 }
 
@@ -61,7 +66,7 @@ function difference(before: ClusterJson, after: ClusterJson, { fe, be }: WantedP
   return undefined;
 }
 
-export const lines = ({ fe, be }: WantedPorts): string[] => [
+export const describePorts = ({ fe, be }: WantedPorts): string[] => [
   ...Object.entries(fe).map(([name, port]) => `all FEs: ${name} ${port}`),
   ...be.flatMap(({ address, index, ports }) =>
     Object.entries(ports).map(([name, port]) => `${address}, ${beLabel(index)}: ${name} ${port}`),
@@ -75,9 +80,9 @@ export async function writePorts(
   before: ClusterJson,
 ): Promise<string[]> {
   const old = decodeText(await readFile(file));
-  const { text, unplaced } = withPorts(old, wanted, before, () => confIn(generated));
-  if (text !== old) writeWhole(file, text);
+  const { text, unplaced } = withChangedPorts(old, wanted, before, () => readCompiledConf(generated));
+  if (text !== old) writeFileAtomically(file, text);
   const shared = unplaced.map(place => `${place}: write these yourself, its entry is shared with others`);
   const changed = text === old ? `${file} did not change.` : `${file} changed. Now run \`npm run compile\`.`;
-  return [...lines(wanted), ...shared, changed];
+  return [...describePorts(wanted), ...shared, changed];
 }

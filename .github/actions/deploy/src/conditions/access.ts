@@ -1,23 +1,23 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
-import { quote } from '../ssh/quote.ts';
-import { becomeRoot, lacksRoot } from '../world/not-root.ts';
-import { otherCluster } from '../world/strangers.ts';
-import { machinesOf, type World } from '../world/world.ts';
-import { type Condition, judge, problemsOf } from './condition.ts';
+import { shellQuote } from '../ssh/quote.ts';
+import { becomeRootHint, lacksRoot } from '../world/not-root.ts';
+import { markerOfOtherCluster } from '../world/strangers.ts';
+import { reachedMachines, type World } from '../world/world.ts';
+import { type Condition, evaluateCondition, refusalsOfResults } from './condition.ts';
 
 /** If a machine belongs to another cluster, all its other problems are about that cluster. */
-export const OURS: Condition = {
+export const NOT_IN_OTHER_CLUSTER: Condition = {
   ...{ name: 'belongs to no other cluster', on: 'all', before: 'anything', refuses: 'E_OTHER_CLUSTER', asks: null },
   wrong: ({ host, machine, fleet: { desired } }) => {
-    const other = otherCluster(machine, desired);
+    const other = markerOfOtherCluster(machine, desired);
     const of = other && `the cluster ${other.cluster} (${other.repository || 'no repository'})`;
     return of !== null && `${host.address} belongs to ${of}, not to ${desired.cluster}.`;
   },
   why: 'A deploy touches no machine of another cluster.',
   // The advice must not harm the other cluster.
   fix: ({ host, machine, fleet: { desired } }) => {
-    const name = otherCluster(machine, desired)?.cluster;
+    const name = markerOfOtherCluster(machine, desired)?.cluster;
     const otherwise =
       machine.strangers.length > 0
         ? `If cluster.yaml only gave the cluster another name, write \`cluster: ${name}\` again`
@@ -27,33 +27,36 @@ export const OURS: Condition = {
 };
 
 /** Reports each declared machine that belongs to another cluster. */
-export function machinesOfOthers(desired: ClusterJson, { hosts }: World): Problem[] {
-  const machines = machinesOf(hosts);
+export function otherClusterProblems(desired: ClusterJson, { hosts }: World): Problem[] {
+  const machines = reachedMachines(hosts);
   return desired.hosts.flatMap(host => {
     const machine = machines.get(host.address);
-    const found = machine === undefined ? null : judge(OURS, { host, machine, fleet: { desired, machines } });
-    return found === null ? [] : problemsOf(host.address, [found]);
+    const found =
+      machine === undefined
+        ? null
+        : evaluateCondition(NOT_IN_OTHER_CLUSTER, { host, machine, fleet: { desired, machines } });
+    return found === null ? [] : refusalsOfResults(host.address, [found]);
   });
 }
 
-export const ROOT: Condition = {
+export const HAS_ROOT_RIGHTS: Condition = {
   ...{ name: 'root, or sudo without a password', on: 'nodes', before: 'anything', refuses: 'E_NOT_ROOT' },
   asks: { sudo: 'may_sudo' },
   // Any user with enough rights passes, such as the owner of a sandbox.
   wrong: ({ host, machine }) => lacksRoot(host, machine) && `${host.ssh.user} is not root on ${host.address}.`,
   why: 'Root owns the files and processes of containers, and the group docker is not enough to see them.',
   fix: ({ host, answer }) => ({
-    todo: `To be root there, ${becomeRoot(host)}`,
-    command: answer?.machine['sudo'] === 'no' ? mayBeRoot(host) : '',
+    todo: `To be root there, ${becomeRootHint(host)}`,
+    command: answer?.machine['sudo'] === 'no' ? sudoersCommand(host) : '',
   }),
 };
 
-const mayBeRoot = ({ ssh }: CompiledHost): string =>
-  `echo ${quote(`${ssh.user} ALL=(ALL) NOPASSWD: ALL`)} | sudo tee /etc/sudoers.d/starrocks-ha`;
+const sudoersCommand = ({ ssh }: CompiledHost): string =>
+  `echo ${shellQuote(`${ssh.user} ALL=(ALL) NOPASSWD: ALL`)} | sudo tee /etc/sudoers.d/starrocks-ha`;
 
-export const access: readonly Condition[] = [
-  OURS,
-  ROOT,
+export const ACCESS_CONDITIONS: readonly Condition[] = [
+  NOT_IN_OTHER_CLUSTER,
+  HAS_ROOT_RIGHTS,
   {
     ...{ name: 'no other StarRocks', on: 'nodes', before: 'anything', refuses: 'E_FOREIGN_STARROCKS', asks: null },
     wrong: ({ host, machine: { strangers } }) =>

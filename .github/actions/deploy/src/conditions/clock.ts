@@ -1,13 +1,13 @@
-import { placesOf } from '../world/place.ts';
-import type { HostWorld } from '../world/world.ts';
-import { asking, type Condition, type Examined } from './condition.ts';
+import { placementsOf } from '../world/place.ts';
+import type { ObservedMachine } from '../world/world.ts';
+import { type Condition, conditionFromFacts, type MachineEvidence } from './condition.ts';
 import { type Fix, safeFix } from './fix.ts';
-import { keepTime } from './packages.ts';
+import { enableTimeSync } from './packages.ts';
 
 /** BDB JE refuses a peer whose clock is off by more (max_bdbje_clock_delta_ms). */
 const DELTA_MS = 5000;
 
-interface Away {
+interface ClockOffset {
   /** Milliseconds ahead of the clock of `from`. */
   readonly ms: number;
   readonly from: string;
@@ -17,12 +17,15 @@ interface Away {
  * Compares a clock with those of the FEs, as they do: the clock of the runner does not matter to them.
  * @returns null for a clock that agrees, and for a right one that differs only from the wrong ones
  */
-export function wrongClock(address: string, { desired, machines }: Examined['fleet']): Away | null {
-  const fes = placesOf(desired.hosts).frontends.flatMap(({ host: { address: from } }) => {
+export function clockOffsetFromFrontends(
+  address: string,
+  { desired, machines }: MachineEvidence['fleet'],
+): ClockOffset | null {
+  const fes = placementsOf(desired.hosts).frontends.flatMap(({ host: { address: from } }) => {
     const machine = machines.get(from);
     return machine === undefined ? [] : [{ from, machine }];
   });
-  const off = (one: HostWorld): Away[] =>
+  const off = (one: ObservedMachine): ClockOffset[] =>
     fes
       .map(({ from, machine }) => ({ ms: one.clock_skew_ms - machine.clock_skew_ms, from }))
       .filter(({ ms }) => Math.abs(ms) > DELTA_MS);
@@ -32,26 +35,26 @@ export function wrongClock(address: string, { desired, machines }: Examined['fle
   return isRight ? null : (found[0] ?? null);
 }
 
-export const SET_CLOCK: Fix = {
+export const CLOCK_FIX: Fix = {
   todo: 'Start chrony or another NTP client on all machines, and correct the clock',
   command: 'sudo chronyc makestep',
 };
 
-export const CLOCK: Condition = {
+export const CLOCK_AGREES: Condition = {
   ...{ name: 'clock agrees with this one', on: 'all', before: 'anything', asks: null },
   refuses: ({ host }) => (host.fe === null ? null : 'E_CLOCK'),
   wrong: ({ host: { address }, fleet }) => {
-    const away = wrongClock(address, fleet);
+    const away = clockOffsetFromFrontends(address, fleet);
     return (
       away !== null && `The clock of ${address} is ${(away.ms / 1000).toFixed(1)} s away from that of ${away.from}.`
     );
   },
   why: 'FEs refuse each other if their clocks differ by more than 5 s, and times in logs and rows are wrong.',
-  fix: SET_CLOCK,
+  fix: CLOCK_FIX,
 };
 
-export const clocks: readonly Condition[] = [
-  asking({
+export const CLOCK_CONDITIONS: readonly Condition[] = [
+  conditionFromFacts({
     ...{ name: 'clock is synchronised', on: 'all', before: 'add', refuses: null },
     asks: { clock_synchronised: 'synchronised' },
     wrong: ({ clock_synchronised: seen }, { host }) =>
@@ -62,8 +65,8 @@ export const clocks: readonly Condition[] = [
       const todo = { on: 'Let its NTP client reach a time server', off: 'Start its NTP client' };
       const client = examined.answer?.machine['ntp_client'] ?? '';
       const other = 'Install chrony or another NTP client, and start it';
-      return safeFix(client === 'on' || client === 'off' ? todo[client] : other, keepTime(examined));
+      return safeFix(client === 'on' || client === 'off' ? todo[client] : other, enableTimeSync(examined));
     },
   }),
-  CLOCK,
+  CLOCK_AGREES,
 ];

@@ -1,21 +1,21 @@
-import { isName } from '#compiler/contract/address.ts';
+import { isNameAddress } from '#compiler/contract/address.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
-import { isIdle } from '../world/place.ts';
-import type { View } from '../world/situation.ts';
-import type { HostWorld } from '../world/world.ts';
+import { hasNoNodes } from '../world/place.ts';
+import type { ClusterView } from '../world/situation.ts';
+import type { ObservedMachine } from '../world/world.ts';
 import { type Fix, fixText } from './fix.ts';
 
 /** The result of an attempt to connect. */
-export const REACH = ['open', 'refused', 'timeout', 'unreachable', 'unknown'] as const;
-export type Reach = (typeof REACH)[number];
+export const CONNECT_RESULTS = ['open', 'refused', 'timeout', 'unreachable', 'unknown'] as const;
+export type ConnectResult = (typeof CONNECT_RESULTS)[number];
 
 /** One machine, with everything that can be known about it. */
-export interface Examined {
+export interface MachineEvidence {
   readonly host: CompiledHost;
-  readonly machine: HostWorld;
+  readonly machine: ObservedMachine;
   /** The cluster, with all machines that answered. */
-  readonly fleet: Pick<View, 'desired' | 'machines'>;
+  readonly fleet: Pick<ClusterView, 'desired' | 'machines'>;
   /** Answers to the probes that a normal observation does not run; absent if they were not run. */
   readonly answer?: Answer;
   /** The compiled files of the machine by path. */
@@ -26,12 +26,12 @@ interface Answer {
   /** By the names in `asks`; '?' or missing if the machine could not tell. */
   readonly machine: Readonly<Record<string, string>>;
   /** By `address:port`. */
-  readonly reach: Readonly<Record<string, Reach>>;
+  readonly reach: Readonly<Record<string, ConnectResult>>;
 }
 
 /** The tasks of a deploy on a machine. Each task needs everything that the earlier ones in this list need. */
 const TASKS = ['anything', 'change', 'start', 'reboot', 'add'] as const;
-export type Task = (typeof TASKS)[number];
+export type MachineTask = (typeof TASKS)[number];
 
 type Code = Problem['code'] | null;
 
@@ -42,9 +42,9 @@ export interface Condition {
   /** The machines to which it applies; `named`: those that cluster.yaml calls by a host name. */
   readonly on: 'all' | 'nodes' | 'fe' | 'be' | 'named';
   /** The smallest task that needs the condition; null if only `doctor` checks it. */
-  readonly before: Task | null;
+  readonly before: MachineTask | null;
   /** The code with which a deploy refuses; null if it only warns. */
-  readonly refuses: Code | ((examined: Examined) => Code);
+  readonly refuses: Code | ((examined: MachineEvidence) => Code);
   /**
    * Shell commands that print facts about the machine, by the fact's name; null if a normal observation shows all that
    * `wrong` needs. They can use the functions of probe.sh, the address as `$1`, `deploy_dir` as `$2`, and the host
@@ -54,17 +54,17 @@ export interface Condition {
   /** Like `asks`, for facts that only the fix reads. The fix must also work without them. */
   readonly fixAsks?: Readonly<Record<string, string>>;
   /** Returns one sentence that names the machine by its address, false if all is well, or null if that is unknown. */
-  readonly wrong: (examined: Examined) => string | false | null;
+  readonly wrong: (examined: MachineEvidence) => string | false | null;
   /** One sentence: why it matters. */
   readonly why: string;
-  readonly fix: Fix | ((examined: Examined) => Fix);
+  readonly fix: Fix | ((examined: MachineEvidence) => Fix);
 }
 
 /** Builds a condition on the facts that its own commands print. If a fact is missing, the result is unknown. */
-export const asking = <Fact extends string>(
+export const conditionFromFacts = <Fact extends string>(
   condition: Omit<Condition, 'asks' | 'wrong'> & {
     readonly asks: Readonly<Record<Fact, string>>;
-    readonly wrong: (facts: Readonly<Record<Fact, string>>, examined: Examined) => string | false | null;
+    readonly wrong: (facts: Readonly<Record<Fact, string>>, examined: MachineEvidence) => string | false | null;
   },
 ): Condition => ({
   ...condition,
@@ -77,35 +77,42 @@ export const asking = <Fact extends string>(
 });
 
 /** Returns a check of a numeric fact. Its result is unknown if the fact is no whole number. */
-export const count =
-  <Fact extends string>(fact: Fact, wrong: (value: number, examined: Examined) => string | false) =>
-  (facts: Readonly<Record<Fact, string>>, examined: Examined): string | false | null =>
+export const checkNumericFact =
+  <Fact extends string>(fact: Fact, wrong: (value: number, examined: MachineEvidence) => string | false) =>
+  (facts: Readonly<Record<Fact, string>>, examined: MachineEvidence): string | false | null =>
     /^\d+$/.test(facts[fact]) ? wrong(Number(facts[fact]), examined) : null;
 
-export const needs = (task: Task, { before }: Condition): boolean =>
+export const taskNeedsCondition = (task: MachineTask, { before }: Condition): boolean =>
   before !== null && TASKS.indexOf(before) <= TASKS.indexOf(task);
 
 /** `fail`: a deploy that needs the condition is refused. `warn`: it goes on, and says so. */
-export type Level = 'ok' | 'warn' | 'fail' | 'unknown';
+export type CheckLevel = 'ok' | 'warn' | 'fail' | 'unknown';
 
 /** The result of one condition on one machine, worded the same for every command. */
-export interface Found extends Fix {
+export interface ConditionResult extends Fix {
   readonly name: string;
-  readonly level: Level;
+  readonly level: CheckLevel;
   /** Why a deploy is refused; null if it is not. */
   readonly code: Code;
   /** The fault and why it matters; '' if there is none. */
   readonly says: string;
 }
 
-export const fixOf = ({ fix }: Condition, examined: Examined): Fix => (typeof fix === 'function' ? fix(examined) : fix);
+export const fixOf = ({ fix }: Condition, examined: MachineEvidence): Fix =>
+  typeof fix === 'function' ? fix(examined) : fix;
 
 /** Returns null if the condition does not matter on this machine. */
-export function judge(condition: Condition, examined: Examined): Found | null {
+export function evaluateCondition(condition: Condition, examined: MachineEvidence): ConditionResult | null {
   const { host } = examined;
   const { name, on, why, refuses } = condition;
   if (
-    !{ all: true, nodes: !isIdle(host), fe: host.fe !== null, be: host.be.length > 0, named: isName(host.address) }[on]
+    !{
+      all: true,
+      nodes: !hasNoNodes(host),
+      fe: host.fe !== null,
+      be: host.be.length > 0,
+      named: isNameAddress(host.address),
+    }[on]
   )
     return null;
   const wrong = condition.wrong(examined);
@@ -116,7 +123,7 @@ export function judge(condition: Condition, examined: Examined): Found | null {
 }
 
 /** Returns a problem for each result that makes a deploy refuse. */
-export const problemsOf = (host: string, found: readonly Found[]): Problem[] =>
+export const refusalsOfResults = (host: string, found: readonly ConditionResult[]): Problem[] =>
   found.flatMap(one =>
     one.code === null ? [] : [{ code: one.code, host, step: 'plan', message: one.says, hint: fixText(one) }],
   );

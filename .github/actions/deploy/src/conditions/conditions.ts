@@ -1,27 +1,27 @@
-import { access } from './access.ts';
-import { clocks } from './clock.ts';
+import { ACCESS_CONDITIONS } from './access.ts';
+import { CLOCK_CONDITIONS } from './clock.ts';
 import type { Condition } from './condition.ts';
-import { COPIED_NAMES } from './copied-names.ts';
-import { disks } from './disks.ts';
-import { docker } from './docker.ts';
-import { hardware } from './hardware.ts';
-import { kernel } from './kernel.ts';
-import { NAMES } from './names.ts';
-import { network } from './network.ts';
-import { nextBoot } from './next-boot.ts';
-import { ports } from './ports.ts';
+import { CONTAINER_HOSTS_CURRENT } from './copied-names.ts';
+import { DISK_CONDITIONS } from './disks.ts';
+import { DOCKER_CONDITIONS } from './docker.ts';
+import { HARDWARE_CONDITIONS } from './hardware.ts';
+import { KERNEL_CONDITIONS } from './kernel.ts';
+import { HOST_NAMES_RESOLVE } from './names.ts';
+import { NETWORK_CONDITIONS } from './network.ts';
+import { NEXT_BOOT_CONDITIONS } from './next-boot.ts';
+import { PORT_CONDITIONS } from './ports.ts';
 
 /** Everything that must be true of a machine. */
-export const CONDITIONS: readonly Condition[] = [
-  ...access,
-  ...docker,
-  ...disks,
-  ...hardware,
-  ...kernel,
-  ...clocks,
-  NAMES,
-  COPIED_NAMES,
-  ...network,
-  ...ports,
-  ...nextBoot,
+export const MACHINE_CONDITIONS: readonly Condition[] = [
+  ...ACCESS_CONDITIONS,
+  ...DOCKER_CONDITIONS,
+  ...DISK_CONDITIONS,
+  ...HARDWARE_CONDITIONS,
+  ...KERNEL_CONDITIONS,
+  ...CLOCK_CONDITIONS,
+  HOST_NAMES_RESOLVE,
+  CONTAINER_HOSTS_CURRENT,
+  ...NETWORK_CONDITIONS,
+  ...PORT_CONDITIONS,
+  ...NEXT_BOOT_CONDITIONS,
 ];

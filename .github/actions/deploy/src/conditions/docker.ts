@@ -1,18 +1,25 @@
-import { quote } from '../ssh/quote.ts';
-import { containersOf } from '../world/place.ts';
-import { asking, type Condition, count, type Examined } from './condition.ts';
-import { gb } from './disks.ts';
-import { type Change, commandOf, type Fix, run, safeFix } from './fix.ts';
-import { FROM_DOCKER, install, installCompose, installDocker, START_DOCKER, whereElse } from './packages.ts';
+import { shellQuote } from '../ssh/quote.ts';
+import { allServicesOf } from '../world/place.ts';
+import { type Condition, checkNumericFact, conditionFromFacts, type MachineEvidence } from './condition.ts';
+import { formatGigabytes } from './disks.ts';
+import { commandChange, type Fix, type MachineChange, safeFix, shellCommandOfChanges } from './fix.ts';
+import {
+  DOCKER_INSTALL_URL,
+  installCompose,
+  installDocker,
+  installPackages,
+  manualDockerAdvice,
+  START_DOCKER,
+} from './packages.ts';
 
-const where = (changes: readonly Change[]): string => (changes.length === 0 ? `: ${FROM_DOCKER}` : '');
+const where = (changes: readonly MachineChange[]): string => (changes.length === 0 ? `: ${DOCKER_INSTALL_URL}` : '');
 
-function updateCompose(examined: Examined): Fix {
+function updateCompose(examined: MachineEvidence): Fix {
   const changes = installCompose(examined);
   return safeFix(`Install the Compose plugin (v2) from where Docker Engine came${where(changes)}`, changes);
 }
 
-function repairDocker(examined: Examined): Fix {
+function repairDocker(examined: MachineEvidence): Fix {
   const { docker } = examined.machine;
   if (docker.known) return updateCompose(examined);
   if (docker.fix !== undefined) return { todo: docker.fix.replace(/\.$/, ''), command: '' };
@@ -22,17 +29,17 @@ function repairDocker(examined: Examined): Fix {
   if (!isFree && !/podman/.test(docker.reason)) return safeFix('Start Docker, also at each boot', [START_DOCKER]);
   const { from, changes } = isFree ? installDocker(examined) : { from: '', changes: [] };
   const outlive = changes.length > 0 && examined.answer?.machine['docker_conf'] === 'none' ? LIVE_RESTORE : [];
-  const how = isFree && changes.length === 0 ? whereElse(examined) : `${from}${where(changes)}`;
+  const how = isFree && changes.length === 0 ? manualDockerAdvice(examined) : `${from}${where(changes)}`;
   return safeFix(`Install Docker Engine and the Compose plugin (v2)${how}`, [...outlive, ...changes]);
 }
 
 /** Only for a machine without a daemon.json: this program cannot know what existing settings are for. */
-const LIVE_RESTORE: readonly Change[] = [
-  run('install', '-d', '/etc/docker'),
+const LIVE_RESTORE: readonly MachineChange[] = [
+  commandChange('install', '-d', '/etc/docker'),
   { kind: 'write', path: '/etc/docker/daemon.json', lines: ['{ "live-restore": true }'] },
 ];
 
-export const ENGINE: Condition = {
+export const DOCKER_WORKS: Condition = {
   ...{ name: 'Docker Engine', on: 'all', before: 'anything', refuses: 'E_DOCKER', asks: null },
   wrong: ({ host, machine: { docker } }) =>
     !docker.known && `Docker cannot be used on ${host.address}: ${docker.reason}.`,
@@ -45,10 +52,10 @@ export const ENGINE: Condition = {
 const CAP_SYS_RESOURCE = 24n;
 
 /** Open files that the compiled containers of a machine ask for: `ulimits.nofile` of cluster.yaml. */
-const wantedFiles = ({ files }: Examined): number =>
+const wantedFiles = ({ files }: MachineEvidence): number =>
   Number(/^NOFILE=(\d+)$/m.exec(files?.get('.env')?.toString() ?? '')?.[1] ?? 655_350);
 
-export const LIMITS = asking({
+export const DOCKER_ALLOWS_ULIMITS = conditionFromFacts({
   ...{ name: 'limits that Docker may give', on: 'nodes', before: 'add', refuses: null },
   asks: {
     docker_nofile: `awk '/^Max open files/ { print $5 }' "/proc/$(running dockerd)/limits" 2>/dev/null`,
@@ -68,13 +75,14 @@ export const LIMITS = asking({
   },
 });
 
-export const SPACE = asking({
+export const DOCKER_HAS_SPACE = conditionFromFacts({
   ...{ name: 'space for images', on: 'all', before: 'add', refuses: null },
   asks: { docker_root_free_kib: 'free_for_docker' },
-  wrong: count(
+  wrong: checkNumericFact(
     'docker_root_free_kib',
     (free, { host }) =>
-      free * 1024 < 10e9 && `The disk of Docker's own folder on ${host.address} has ${gb(free * 1024)} free.`,
+      free * 1024 < 10e9 &&
+      `The disk of Docker's own folder on ${host.address} has ${formatGigabytes(free * 1024)} free.`,
   ),
   why: 'Images need some GB, and without space containers cannot write outside of their data folders.',
   fix: {
@@ -83,8 +91,8 @@ export const SPACE = asking({
   },
 });
 
-export const docker: readonly Condition[] = [
-  ENGINE,
+export const DOCKER_CONDITIONS: readonly Condition[] = [
+  DOCKER_WORKS,
   {
     ...{ name: 'Compose v2', on: 'all', before: 'anything', refuses: 'E_DOCKER', asks: null },
     wrong: ({ host, machine: { docker } }) =>
@@ -94,15 +102,15 @@ export const docker: readonly Condition[] = [
     why: 'A deploy starts containers with Compose v2.',
     fix: updateCompose,
   },
-  asking({
+  conditionFromFacts({
     ...{ name: 'Docker starts at boot', on: 'all', before: 'reboot', refuses: null },
     asks: { docker_restarts_at_boot: 'timeout 3 systemctl is-enabled docker 2>/dev/null' },
     wrong: ({ docker_restarts_at_boot: seen }, { host }) =>
       seen === '' ? null : seen !== 'enabled' && `Docker on ${host.address} does not start at boot (${seen}).`,
     why: 'After a reboot, all nodes there stay down until somebody starts it.',
-    fix: safeFix('Let Docker start at boot', [run('systemctl', 'enable', 'docker')]),
+    fix: safeFix('Let Docker start at boot', [commandChange('systemctl', 'enable', 'docker')]),
   }),
-  asking({
+  conditionFromFacts({
     ...{ name: 'containers outlive Docker', on: 'nodes', before: null, refuses: null },
     asks: { live_restore: `ask info --format '{{.LiveRestoreEnabled}}'` },
     wrong: ({ live_restore: seen }, { host }) =>
@@ -114,29 +122,32 @@ export const docker: readonly Condition[] = [
     },
     fix: ({ answer }) => {
       const { docker_conf: conf, docker_swarm: swarm } = answer?.machine ?? {};
-      const reload = run('systemctl', 'reload', 'docker');
+      const reload = commandChange('systemctl', 'reload', 'docker');
       // In a swarm, Docker does not start with live-restore.
       if (conf === 'none' && swarm === 'inactive')
         return safeFix('Let containers go on while Docker restarts (live-restore)', [...LIVE_RESTORE, reload]);
-      return { todo: 'Write `"live-restore": true` into /etc/docker/daemon.json', command: commandOf([reload]) };
+      return {
+        todo: 'Write `"live-restore": true` into /etc/docker/daemon.json',
+        command: shellCommandOfChanges([reload]),
+      };
     },
   }),
-  LIMITS,
+  DOCKER_ALLOWS_ULIMITS,
   {
     ...{ name: 'images', on: 'all', before: null, refuses: null, asks: null },
     wrong: ({ host, machine }) => {
-      const images = new Set(containersOf(host).map(({ image }) => image));
+      const images = new Set(allServicesOf(host).map(({ image }) => image));
       const absent = [...images].filter(image => (machine.images[image] ?? null) === null);
       return absent.length > 0 && `Images are missing on ${host.address}: ${absent.join(', ')}.`;
     },
     why: 'A deploy pulls them, which takes some minutes.',
     fix: ({ host }) => ({
       todo: 'Pull them before, to save that time',
-      command: [...new Set(containersOf(host).map(({ image }) => `docker pull ${quote(image)}`))].join(' && '),
+      command: [...new Set(allServicesOf(host).map(({ image }) => `docker pull ${shellQuote(image)}`))].join(' && '),
     }),
   },
-  SPACE,
-  asking({
+  DOCKER_HAS_SPACE,
+  conditionFromFacts({
     ...{ name: 'programs that a deploy uses', on: 'all', before: 'start', refuses: 'E_TOOLS' },
     asks: { missing_tools: 'missing' },
     wrong: ({ missing_tools: missing }, { host }) =>
@@ -145,7 +156,7 @@ export const docker: readonly Condition[] = [
     fix: examined =>
       safeFix(
         'Install coreutils, findutils, grep, sed, an awk, tar and util-linux',
-        install(examined, 'coreutils', 'findutils', 'grep', 'sed', 'gawk', 'tar', 'util-linux'),
+        installPackages(examined, 'coreutils', 'findutils', 'grep', 'sed', 'gawk', 'tar', 'util-linux'),
       ),
   }),
 ];

@@ -1,7 +1,7 @@
-import { quote } from '../ssh/quote.ts';
+import { shellQuote } from '../ssh/quote.ts';
 
 /** A change that root makes on a machine. Its values are data: no shell reads them. */
-export type Change =
+export type MachineChange =
   /** A sysctl setting. It applies at once, and after each reboot. */
   | { readonly kind: 'setting'; readonly name: string; readonly value: string }
   /** `write` replaces the file, and `add` adds the lines at its end, also where its last line has no line break. */
@@ -15,27 +15,27 @@ export interface Fix {
   /** The command that does it; '' if there is none. */
   readonly command: string;
   /** The command as data, for `doctor --fix`. Absent if a person must decide, because it could harm other programs. */
-  readonly changes?: readonly Change[];
+  readonly changes?: readonly MachineChange[];
 }
 
 /** A fix that harms nothing: `doctor` prints it, and `doctor --fix` makes the same changes. */
-export const safeFix = (todo: string, changes: readonly Change[]): Fix =>
-  changes.length === 0 ? { todo, command: '' } : { todo, command: commandOf(changes), changes };
+export const safeFix = (todo: string, changes: readonly MachineChange[]): Fix =>
+  changes.length === 0 ? { todo, command: '' } : { todo, command: shellCommandOfChanges(changes), changes };
 
 /** Returns the fix without its changes, so that a person decides: `doctor --fix` skips it. */
-export const byHand = ({ todo, command }: Fix): Fix => ({ todo, command });
+export const manualFix = ({ todo, command }: Fix): Fix => ({ todo, command });
 
-export const run = (...words: readonly string[]): Change => ({ kind: 'run', words });
+export const commandChange = (...words: readonly string[]): MachineChange => ({ kind: 'run', words });
 
-export const SETTINGS_FILE = '/etc/sysctl.d/90-starrocks.conf';
+export const SYSCTL_FILE = '/etc/sysctl.d/90-starrocks.conf';
 
 /** Returns one command line that makes these changes, all settings of the kernel at once. */
-export function commandOf(changes: readonly Change[]): string {
+export function shellCommandOfChanges(changes: readonly MachineChange[]): string {
   const settings = changes.flatMap(one => (one.kind === 'setting' ? [`${one.name} = ${one.value}`] : []));
   const written =
     settings.length === 0
       ? []
-      : [`${added([settings.join('\n')], SETTINGS_FILE)} && sudo sysctl -p ${SETTINGS_FILE}`, ' && '];
+      : [`${added([settings.join('\n')], SYSCTL_FILE)} && sudo sysctl -p ${SYSCTL_FILE}`, ' && '];
   const others = changes.flatMap(one => {
     if (one.kind === 'setting') return [];
     if ('lines' in one) return [(one.kind === 'add' ? added : replaced)(one.lines, one.path), ' && '];
@@ -45,12 +45,12 @@ export function commandOf(changes: readonly Change[]): string {
 }
 
 const replaced = (lines: readonly string[], path: string): string =>
-  `echo ${quote(lines.join('\n'))} | sudo tee ${word(path)}`;
+  `echo ${shellQuote(lines.join('\n'))} | sudo tee ${word(path)}`;
 
 /** The empty word ends a last line that has no line break. */
 const added = (lines: readonly string[], path: string): string =>
-  `printf '%s\\n' ${['', ...lines].map(quote).join(' ')} | sudo tee -a ${word(path)}`;
+  `printf '%s\\n' ${['', ...lines].map(shellQuote).join(' ')} | sudo tee -a ${word(path)}`;
 
-const word = (text: string): string => (/^[\w@%+=:,./-]+$/.test(text) ? text : quote(text));
+const word = (text: string): string => (/^[\w@%+=:,./-]+$/.test(text) ? text : shellQuote(text));
 
 export const fixText = ({ todo, command }: Fix): string => (command === '' ? `${todo}.` : `${todo}: \`${command}\`.`);

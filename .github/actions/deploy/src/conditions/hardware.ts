@@ -1,6 +1,6 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { servicesOf } from '../world/place.ts';
-import { asking, type Condition, count } from './condition.ts';
+import { nodeServicesOf } from '../world/place.ts';
+import { type Condition, checkNumericFact, conditionFromFacts } from './condition.ts';
 
 const gib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(1)} GiB`;
 
@@ -13,10 +13,10 @@ function memLimit(limit: string, machine: number): number {
 const neededMemory = ({ fe, be }: CompiledHost, machine: number): number =>
   be.reduce((sum, { mem_limit }) => sum + memLimit(mem_limit, machine), (fe?.heap_mib ?? 0) * 2 ** 20);
 
-const LOWER =
+const LOWER_MEMORY_HINT =
   'Set `resources: { memory: … }` for this host to what the machine has, or lower `fe_heap` and `mem_limit`';
 
-export const MEMORY: Condition = {
+export const HAS_ENOUGH_MEMORY: Condition = {
   ...{ name: 'memory for FEs and BEs', on: 'nodes', before: 'anything', refuses: 'E_MEMORY', asks: null },
   wrong: ({ host, machine: { memory } }) => {
     const needed = neededMemory(host, memory);
@@ -24,10 +24,10 @@ export const MEMORY: Condition = {
     return needed > memory && seen;
   },
   why: 'Linux kills FEs and BEs that need more memory than there is.',
-  fix: { todo: LOWER, command: 'free -h' },
+  fix: { todo: LOWER_MEMORY_HINT, command: 'free -h' },
 };
 
-export const AVX2 = asking({
+export const HAS_AVX2 = conditionFromFacts({
   ...{ name: 'AVX2', on: 'be', before: 'add', refuses: 'E_NO_AVX2' },
   // Other processors have none, and their StarRocks images need none.
   asks: {
@@ -52,7 +52,7 @@ const numbersIn = (list: string): number[] =>
 function outsideNodes(host: CompiledHost, sizes: string): string | false {
   const { address } = host;
   const bytes = new Map([...sizes.matchAll(/(\d+) (\d+)/g)].map(([, node, kib]) => [Number(node), Number(kib) * 1024]));
-  for (const { name, memory_nodes, ...service } of servicesOf(host)) {
+  for (const { name, memory_nodes, ...service } of nodeServicesOf(host)) {
     if (memory_nodes === undefined) continue;
     const missing = numbersIn(memory_nodes).filter(node => !bytes.has(node));
     if (missing.length > 0)
@@ -65,7 +65,7 @@ function outsideNodes(host: CompiledHost, sizes: string): string | false {
   return false;
 }
 
-const NUMA = asking({
+const NUMA = conditionFromFacts({
   ...{ name: 'memory of NUMA nodes', on: 'nodes', before: 'start', refuses: 'E_MEMORY' },
   asks: {
     numa_kib: `cat /sys/devices/system/node/node*/meminfo 2>/dev/null | awk '$3 == "MemTotal:" { printf "%s %s ", $2, $4 }'`,
@@ -75,29 +75,29 @@ const NUMA = asking({
   fix: { todo: 'Correct `memory_nodes`, or lower `mem_limit` or `fe_heap`', command: 'numactl --hardware' },
 });
 
-export const hardware: readonly Condition[] = [
+export const HARDWARE_CONDITIONS: readonly Condition[] = [
   NUMA,
-  AVX2,
-  asking({
+  HAS_AVX2,
+  conditionFromFacts({
     ...{ name: 'processors', on: 'nodes', before: null, refuses: null },
     asks: { cpus: `grep -c '^processor' /proc/cpuinfo` },
-    wrong: count('cpus', (cpus, { host }) => cpus < 4 && `${host.address} has ${cpus} processors.`),
+    wrong: checkNumericFact('cpus', (cpus, { host }) => cpus < 4 && `${host.address} has ${cpus} processors.`),
     why: 'StarRocks wants 8 for an FE and 16 for a BE.',
     fix: { todo: 'Use a larger machine, if queries are slow', command: 'nproc' },
   }),
-  MEMORY,
+  HAS_ENOUGH_MEMORY,
   {
     ...{ name: 'memory', on: 'nodes', before: null, refuses: null, asks: null },
     wrong: ({ host, machine: { memory } }) => memory < 8 * 2 ** 30 && `${host.address} has ${gib(memory)} of memory.`,
     why: 'StarRocks wants 16 GB for an FE and 64 GB for a BE.',
     fix: { todo: 'Use a larger machine, if nodes are killed', command: 'free -h' },
   },
-  asking({
+  conditionFromFacts({
     ...{ name: 'memory kills', on: 'all', before: 'add', refuses: null },
     asks: { last_oom_kill: 'kills | tail -n 1' },
     wrong: ({ last_oom_kill: last }, { host }) =>
       last !== '' && `The kernel of ${host.address} killed processes to free memory, at last: ${last}.`,
     why: 'It may kill an FE or a BE next.',
-    fix: { todo: LOWER, command: 'sudo dmesg | grep -i "out of memory"' },
+    fix: { todo: LOWER_MEMORY_HINT, command: 'sudo dmesg | grep -i "out of memory"' },
   }),
 ];

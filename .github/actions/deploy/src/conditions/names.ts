@@ -1,10 +1,10 @@
-import { inOrder, isName } from '#compiler/contract/address.ts';
-import { asking, type Examined } from './condition.ts';
+import { compareAddresses, isNameAddress } from '#compiler/contract/address.ts';
+import { conditionFromFacts, type MachineEvidence } from './condition.ts';
 import { safeFix } from './fix.ts';
-import { addToHosts, HOSTS_TEMPLATE } from './next-boot.ts';
+import { addToEtcHosts, HOSTS_TEMPLATE_FACT } from './next-boot.ts';
 
 /** The answers that one machine gets when it looks up a name. */
-export interface KnownName {
+export interface NameLookup {
   readonly name: string;
   /** null if it knows no address. */
   readonly address: string | null;
@@ -13,7 +13,7 @@ export interface KnownName {
 }
 
 /** Reads `db-1.internal=10.0.0.1=db-1.internal db-2.internal=?=?`, as `known_names` in probe.sh prints it. */
-export const knownNames = (said: string): KnownName[] =>
+export const parseNameLookups = (said: string): NameLookup[] =>
   said
     .split(' ')
     .filter(one => one !== '')
@@ -21,17 +21,17 @@ export const knownNames = (said: string): KnownName[] =>
       const [name = '', address, back] = one.split('=').map(word => (word === '?' ? null : word));
       return { name: name ?? '', address: address ?? null, back: back ?? null };
     })
-    .toSorted((a, b) => inOrder(a.name, b.name));
+    .toSorted((a, b) => compareAddresses(a.name, b.name));
 
 /** The probe whose output `parseNameLookups` reads. */
-export const KNOWN_NAMES = { known_names: 'known_names "$3"' } as const;
+export const NAME_LOOKUPS_FACT = { known_names: 'known_names "$3"' } as const;
 
 /** Name of a fact that is collected from all machines: the address that each one resolves for its own name. */
-export const OWN_ADDRESSES = 'own_addresses';
+export const OWN_ADDRESSES_FACT = 'own_addresses';
 
 const onlyItself = /^127\.0\.[01]\.1$/;
 
-interface Lack {
+interface NameFault {
   readonly says: string;
   /**
    * Whether the fault keeps nodes from finding each other. Otherwise it breaks a rule of StarRocks, which still runs.
@@ -42,12 +42,12 @@ interface Lack {
 }
 
 /** Returns the first thing that is wrong with the names there, because it may explain the others. */
-function lackOf(facts: Readonly<Record<string, string>>, { host }: Examined): Lack | null {
-  const all = knownNames(facts['known_names'] ?? '');
-  const owners = new Map(knownNames(facts[OWN_ADDRESSES] ?? '').map(one => [one.name, one.address]));
-  const lines = (names: readonly KnownName[]): string[] =>
+function firstNameFault(facts: Readonly<Record<string, string>>, { host }: MachineEvidence): NameFault | null {
+  const all = parseNameLookups(facts['known_names'] ?? '');
+  const owners = new Map(parseNameLookups(facts[OWN_ADDRESSES_FACT] ?? '').map(one => [one.name, one.address]));
+  const lines = (names: readonly NameLookup[]): string[] =>
     names.flatMap(({ name }) => (owners.get(name) == null ? [] : [`${owners.get(name)} ${name}`]));
-  const listed = (names: readonly KnownName[]): string => names.map(({ name }) => name).join(', ');
+  const listed = (names: readonly NameLookup[]): string => names.map(({ name }) => name).join(', ');
   const own = all.find(({ name }) => name === host.address);
   if (own?.address != null && onlyItself.test(own.address)) {
     const says = `${host.address} is ${own.address} on that machine itself, where no other machine reaches it.`;
@@ -67,37 +67,37 @@ function lackOf(facts: Readonly<Record<string, string>>, { host }: Examined): La
   return { says: `On ${host.address}, ${address} has ${back ?? 'no name'}, not ${name}.`, stops: false, lines: [] };
 }
 
-const factsOf = ({ answer }: Examined) => answer?.machine ?? {};
+const factsOf = ({ answer }: MachineEvidence) => answer?.machine ?? {};
 
 /** StarRocks calls the nodes of such a cluster by the names of their machines (FQDN mode). */
-export const NAMES = asking({
+export const HOST_NAMES_RESOLVE = conditionFromFacts({
   ...{ name: 'names of the machines', on: 'named', before: 'start' },
-  refuses: examined => (lackOf(factsOf(examined), examined)?.stops ? 'E_NAMES' : null),
-  asks: KNOWN_NAMES,
-  wrong: (_, examined) => lackOf(factsOf(examined), examined)?.says ?? false,
+  refuses: examined => (firstNameFault(factsOf(examined), examined)?.stops ? 'E_NAMES' : null),
+  asks: NAME_LOOKUPS_FACT,
+  wrong: (_, examined) => firstNameFault(factsOf(examined), examined)?.says ?? false,
   why: 'The nodes of this cluster find each other by the names of their machines, and by the names of their addresses.',
-  fixAsks: HOSTS_TEMPLATE,
+  fixAsks: HOSTS_TEMPLATE_FACT,
   fix: examined => {
-    const { lines = [] } = lackOf(factsOf(examined), examined) ?? {};
+    const { lines = [] } = firstNameFault(factsOf(examined), examined) ?? {};
     return safeFix(
       'On every machine, write a line `ADDRESS NAME` for each machine into /etc/hosts, above all others with that address, or correct the name server',
-      addToHosts(examined, lines),
+      addToEtcHosts(examined, lines),
     );
   },
 });
 
 /** Returns the address that each machine resolves for its own name, in the format of `parseNameLookups`. */
-export const ownAddresses = (all: readonly Examined[]): string =>
+export const ownAddresses = (all: readonly MachineEvidence[]): string =>
   all
     .flatMap(one => {
-      const own = knownNames(factsOf(one)['known_names'] ?? '').find(({ name }) => name === one.host.address);
+      const own = parseNameLookups(factsOf(one)['known_names'] ?? '').find(({ name }) => name === one.host.address);
       return own?.address == null || onlyItself.test(own.address) ? [] : [`${own.name}=${own.address}`];
     })
     .join(' ');
 
 /** Returns the IPs of the other machines, for firewall rules; null if one of their names does not resolve. */
-export function addressesOf(others: readonly string[], examined: Examined): readonly string[] | null {
-  const all = new Map(knownNames(factsOf(examined)['known_names'] ?? '').map(one => [one.name, one.address]));
-  const found = others.map(other => (isName(other) ? (all.get(other) ?? null) : other));
+export function resolvedAddresses(others: readonly string[], examined: MachineEvidence): readonly string[] | null {
+  const all = new Map(parseNameLookups(factsOf(examined)['known_names'] ?? '').map(one => [one.name, one.address]));
+  const found = others.map(other => (isNameAddress(other) ? (all.get(other) ?? null) : other));
   return found.every(one => one !== null) ? found : null;
 }

@@ -1,7 +1,7 @@
-import { asking, type Condition, type Examined, judge } from './condition.ts';
-import { type Change, SETTINGS_FILE, safeFix } from './fix.ts';
-import { kernel, readSetting } from './kernel.ts';
-import { ports } from './ports.ts';
+import { type Condition, conditionFromFacts, evaluateCondition, type MachineEvidence } from './condition.ts';
+import { type MachineChange, SYSCTL_FILE, safeFix } from './fix.ts';
+import { KERNEL_CONDITIONS, readSysctlCommand } from './kernel.ts';
+import { PORT_CONDITIONS } from './ports.ts';
 
 /** A setting of the kernel, with the value that it gets at boot from a file which is read after ours. */
 interface LateSetting {
@@ -19,45 +19,48 @@ const lateSettings = (said: string): LateSetting[] =>
   }));
 
 /** Whether a condition that holds now would not hold with that value. */
-function breaks({ name, value }: LateSetting, examined: Examined): boolean {
+function breaks({ name, value }: LateSetting, examined: MachineEvidence): boolean {
   const { machine = {}, reach = {} } = examined.answer ?? {};
-  return [...kernel, ...ports].some(condition => {
-    const [fact] = Object.entries(condition.asks ?? {}).find(([, command]) => command === readSetting(name)) ?? [];
+  return [...KERNEL_CONDITIONS, ...PORT_CONDITIONS].some(condition => {
+    const [fact] =
+      Object.entries(condition.asks ?? {}).find(([, command]) => command === readSysctlCommand(name)) ?? [];
     if (fact === undefined) return false;
     const booted = { ...examined, answer: { machine: { ...machine, [fact]: value }, reach } };
-    return judge(condition, examined)?.level === 'ok' && judge(condition, booted)?.level === 'warn';
+    return (
+      evaluateCondition(condition, examined)?.level === 'ok' && evaluateCondition(condition, booted)?.level === 'warn'
+    );
   });
 }
 
-const SETTINGS_STAY = asking({
+const SETTINGS_STAY = conditionFromFacts({
   ...{ name: 'settings outlast the next boot', on: 'all', before: 'add', refuses: null },
-  asks: { late_settings: `late_settings ${SETTINGS_FILE}` },
+  asks: { late_settings: `late_settings ${SYSCTL_FILE}` },
   wrong: ({ late_settings }, examined) => {
     const undone = lateSettings(late_settings)
       .filter(one => breaks(one, examined))
       .map(({ name, value, file }) => `${file} sets ${name} to ${value}`);
     return undone.length > 0 && `At the next boot of ${examined.host.address}, ${undone.join(', and ')}.`;
   },
-  why: `Linux reads such a file after ${SETTINGS_FILE}, so its value counts.`,
+  why: `Linux reads such a file after ${SYSCTL_FILE}, so its value counts.`,
   // Somebody has written that value for a reason, perhaps for another program.
   fix: { todo: 'Remove the setting from that file, or from the tool that writes it', command: '' },
 });
 
-/** The fact that `addToHosts` reads. */
-export const HOSTS_TEMPLATE = { hosts_template: 'hosts_template' } as const;
+/** The fact that `addToEtcHosts` reads. */
+export const HOSTS_TEMPLATE_FACT = { hosts_template: 'hosts_template' } as const;
 
-function addToTemplate({ answer }: Examined, lines: readonly string[]): Change[] {
+function addToTemplate({ answer }: MachineEvidence, lines: readonly string[]): MachineChange[] {
   const path = answer?.machine['hosts_template'] ?? '';
   return path.startsWith('/') ? [{ kind: 'add', path, lines }] : [];
 }
 
 /** Returns the changes that add these lines to /etc/hosts, and to the template from which cloud-init may rebuild it. */
-export const addToHosts = (examined: Examined, lines: readonly string[]): Change[] =>
+export const addToEtcHosts = (examined: MachineEvidence, lines: readonly string[]): MachineChange[] =>
   lines.length === 0 ? [] : [{ kind: 'add', path: '/etc/hosts', lines }, ...addToTemplate(examined, lines)];
 
 const passingLines = (said = ''): string[] => said.split(';').filter(line => line !== '');
 
-const NAMES_STAY = asking({
+const NAMES_STAY = conditionFromFacts({
   ...{ name: 'names outlast the next boot', on: 'all', before: 'reboot', refuses: null },
   asks: { passing_lines: 'passing_lines "$3"' },
   wrong: ({ passing_lines }, { host }) => {
@@ -66,7 +69,7 @@ const NAMES_STAY = asking({
     return names.length > 0 && seen;
   },
   why: 'The nodes there look up these names.',
-  fixAsks: HOSTS_TEMPLATE,
+  fixAsks: HOSTS_TEMPLATE_FACT,
   fix: examined =>
     safeFix(
       "Write their lines also into cloud-init's template of /etc/hosts, in /etc/cloud/templates",
@@ -75,4 +78,4 @@ const NAMES_STAY = asking({
 });
 
 /** Conditions about settings that are right now, but that the next boot would undo. */
-export const nextBoot: readonly Condition[] = [SETTINGS_STAY, NAMES_STAY];
+export const NEXT_BOOT_CONDITIONS: readonly Condition[] = [SETTINGS_STAY, NAMES_STAY];

@@ -1,5 +1,5 @@
-import type { Examined } from './condition.ts';
-import { type Change, run } from './fix.ts';
+import type { MachineEvidence } from './condition.ts';
+import { commandChange, type MachineChange } from './fix.ts';
 
 /** The keys match names in /etc/os-release (ID, ID_LIKE); the first match wins. */
 const MANAGERS: readonly (readonly [RegExp, readonly string[]])[] = [
@@ -10,31 +10,31 @@ const MANAGERS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/\balpine\b/, ['apk', 'add']],
 ];
 
-const factOf = ({ answer }: Examined, name: string): string => answer?.machine[name] ?? '';
+const factOf = ({ answer }: MachineEvidence, name: string): string => answer?.machine[name] ?? '';
 
 /** ID, ID_LIKE and VERSION_ID: `ubuntu debian 24.04`. */
-const systemOf = (examined: Examined): string => factOf(examined, 'system');
+const systemOf = (examined: MachineEvidence): string => factOf(examined, 'system');
 
 /** A new machine has no list of packages yet. An old one may have a repository that fails, which does no harm here. */
-const UPDATE: Change = { kind: 'try', words: ['apt-get', 'update'] };
+const UPDATE: MachineChange = { kind: 'try', words: ['apt-get', 'update'] };
 
 /**
  * Returns the changes that install these packages; [] if the distribution is unknown. The packages must have the same
  * names on every distribution.
  */
-export function install(examined: Examined, ...packages: readonly string[]): Change[] {
+export function installPackages(examined: MachineEvidence, ...packages: readonly string[]): MachineChange[] {
   const manager = MANAGERS.find(([name]) => name.test(systemOf(examined)))?.[1];
   if (manager === undefined) return [];
-  return [...(manager[0] === 'apt-get' ? [UPDATE] : []), run(...manager, ...packages)];
+  return [...(manager[0] === 'apt-get' ? [UPDATE] : []), commandChange(...manager, ...packages)];
 }
 
-export const FROM_DOCKER = 'https://docs.docker.com/engine/install/';
+export const DOCKER_INSTALL_URL = 'https://docs.docker.com/engine/install/';
 
 /**
  * Returns the distribution's own packages for Compose v2; null if it has none. Debian has v2 since release 13, under
  * the name that v1 had. Its `docker` command is a separate package, which apt skips if recommended packages are off.
  */
-function ownCompose(examined: Examined): readonly string[] | null {
+function ownCompose(examined: MachineEvidence): readonly string[] | null {
   const system = systemOf(examined);
   if (/^ubuntu\b/.test(system)) return ['docker-compose-v2'];
   return Number(/^debian (\d+)/.exec(system)?.[1] ?? 0) >= 13 ? ['docker-compose', 'docker-cli'] : null;
@@ -45,7 +45,7 @@ const REPOSITORY = 'https://download.docker.com/linux';
 const FROM_REPOSITORY = ['docker-ce', 'docker-ce-cli', 'containerd.io', 'docker-compose-plugin'];
 const DEBIAN: Readonly<Record<string, string>> = { 11: 'bullseye', 12: 'bookworm' };
 
-function repository(system: string): Change[] {
+function repository(system: string): MachineChange[] {
   const suite = DEBIAN[/^debian (\d+)/.exec(system)?.[1] ?? ''];
   if (suite !== undefined) {
     const key = '/etc/apt/keyrings/docker.asc';
@@ -53,51 +53,56 @@ function repository(system: string): Change[] {
       ...['Types: deb', `URIs: ${REPOSITORY}/debian`, `Suites: ${suite}`, 'Components: stable', `Signed-By: ${key}`],
     ];
     return [
-      ...[UPDATE, run('apt-get', 'install', '-y', 'ca-certificates', 'curl')],
-      run('install', '-d', '/etc/apt/keyrings'),
-      run('curl', '-fsSL', '-o', key, `${REPOSITORY}/debian/gpg`),
+      ...[UPDATE, commandChange('apt-get', 'install', '-y', 'ca-certificates', 'curl')],
+      commandChange('install', '-d', '/etc/apt/keyrings'),
+      commandChange('curl', '-fsSL', '-o', key, `${REPOSITORY}/debian/gpg`),
       { kind: 'write', path: '/etc/apt/sources.list.d/docker.sources', lines: source },
     ];
   }
   const family = /^(fedora|rhel|centos|rocky|almalinux)\b/.exec(system)?.[1];
   if (family === undefined) return [];
   const name = family === 'fedora' || family === 'rhel' ? family : 'centos';
-  return [run('curl', '-fsSL', '-o', '/etc/yum.repos.d/docker-ce.repo', `${REPOSITORY}/${name}/docker-ce.repo`)];
+  return [
+    commandChange('curl', '-fsSL', '-o', '/etc/yum.repos.d/docker-ce.repo', `${REPOSITORY}/${name}/docker-ce.repo`),
+  ];
 }
 
-export const START_DOCKER: Change = run('systemctl', 'enable', '--now', 'docker');
+export const START_DOCKER: MachineChange = commandChange('systemctl', 'enable', '--now', 'docker');
 
 /** Returns the changes that install Docker Engine with Compose v2 and start it; [] if the distribution is unknown. */
-export function installDocker(examined: Examined): { readonly from: string; readonly changes: readonly Change[] } {
+export function installDocker(examined: MachineEvidence): {
+  readonly from: string;
+  readonly changes: readonly MachineChange[];
+} {
   const own = ownCompose(examined);
-  if (own !== null) return { from: '', changes: [...install(examined, 'docker.io', ...own), START_DOCKER] };
+  if (own !== null) return { from: '', changes: [...installPackages(examined, 'docker.io', ...own), START_DOCKER] };
   const first = repository(systemOf(examined));
   if (first.length === 0) return { from: '', changes: [] };
   return {
     from: " from Docker's own repository",
-    changes: [...first, ...install(examined, ...FROM_REPOSITORY), START_DOCKER],
+    changes: [...first, ...installPackages(examined, ...FROM_REPOSITORY), START_DOCKER],
   };
 }
 
 /** Returns the end of the advice to install Docker, for a machine where `installDocker` has no changes. */
-export const whereElse = (examined: Examined): string =>
+export const manualDockerAdvice = (examined: MachineEvidence): string =>
   systemOf(examined) === ''
-    ? `: ${FROM_DOCKER}`
-    : ` by hand: \`doctor --fix\` does that only on Debian from 11 on, Ubuntu, Fedora, RHEL, CentOS, Rocky Linux and AlmaLinux. Take the packages of the distribution, or follow ${FROM_DOCKER}`;
+    ? `: ${DOCKER_INSTALL_URL}`
+    : ` by hand: \`doctor --fix\` does that only on Debian from 11 on, Ubuntu, Fedora, RHEL, CentOS, Rocky Linux and AlmaLinux. Take the packages of the distribution, or follow ${DOCKER_INSTALL_URL}`;
 
 /** Packages of a distribution and of Docker do not mix, so the plugin must come from where the engine came. */
-export function installCompose(examined: Examined): Change[] {
+export function installCompose(examined: MachineEvidence): MachineChange[] {
   const engine = factOf(examined, 'docker_package');
-  if (engine === 'docker-ce') return install(examined, 'docker-compose-plugin');
+  if (engine === 'docker-ce') return installPackages(examined, 'docker-compose-plugin');
   const own = engine === 'docker.io' ? ownCompose(examined) : null;
-  return own === null ? [] : install(examined, ...own);
+  return own === null ? [] : installPackages(examined, ...own);
 }
 
 /** Returns the changes that start an NTP client. Installs chrony if there is none; Fedora's family calls it chronyd. */
-export function keepTime(examined: Examined): Change[] {
+export function enableTimeSync(examined: MachineEvidence): MachineChange[] {
   const client = factOf(examined, 'ntp_client');
-  if (client === 'off') return [run('timedatectl', 'set-ntp', 'true')];
-  const installed = client === 'on' ? [] : install(examined, 'chrony');
+  if (client === 'off') return [commandChange('timedatectl', 'set-ntp', 'true')];
+  const installed = client === 'on' ? [] : installPackages(examined, 'chrony');
   const service = /\b(?:debian|ubuntu)\b/.test(systemOf(examined)) ? 'chrony' : 'chronyd';
-  return installed.length === 0 ? [] : [...installed, run('systemctl', 'enable', '--now', service)];
+  return installed.length === 0 ? [] : [...installed, commandChange('systemctl', 'enable', '--now', service)];
 }

@@ -1,23 +1,25 @@
 import type { BeService, ClusterJson, FeService, ToolService } from '#compiler/contract/cluster-json.ts';
-import { containersOf, openedPorts, portsOfHost } from '../world/place.ts';
-import type { HostWorld, Listener } from '../world/world.ts';
-import { asking, type Condition, type Examined } from './condition.ts';
-import { readSetting, writeSetting } from './kernel.ts';
+import { allServicesOf, openedPorts, portsOfHost } from '../world/place.ts';
+import type { ObservedMachine, PortListener } from '../world/world.ts';
+import { type Condition, conditionFromFacts, type MachineEvidence } from './condition.ts';
+import { readSysctlCommand, sysctlFix } from './kernel.ts';
 
 /** Whether nothing of this cluster was ever started on the machine, so that `npm run ports` may give it other ports. */
-export const isNew = ({ marker, containers, by_hand }: HostWorld, { cluster }: ClusterJson): boolean =>
-  marker?.cluster !== cluster && containers.length + by_hand.length === 0;
+export const isUndeployedMachine = (
+  { marker, containers, by_hand }: ObservedMachine,
+  { cluster }: ClusterJson,
+): boolean => marker?.cluster !== cluster && containers.length + by_hand.length === 0;
 
 interface Taken {
   readonly service: FeService | BeService | ToolService;
   /** StarRocks' name of the port. */
   readonly name: string;
-  readonly listener: Listener;
+  readonly listener: PortListener;
 }
 
 /** Ports of the machine's services that another program uses. */
-const taken = ({ host, machine }: Examined): Taken[] =>
-  containersOf(host).flatMap(service =>
+const taken = ({ host, machine }: MachineEvidence): Taken[] =>
+  allServicesOf(host).flatMap(service =>
     Object.entries(openedPorts(service)).flatMap(([name, port]) => {
       const listener = machine.listeners.find(one => one.port === port && one.service === null);
       return listener === undefined ? [] : [{ service, name, listener }];
@@ -25,15 +27,15 @@ const taken = ({ host, machine }: Examined): Taken[] =>
   );
 
 /** Returns the end of the advice: the alternative to stopping the other program, if there is one. */
-function wayOut({ service, name }: Taken, { machine, fleet: { desired, machines } }: Examined): string {
+function otherPortAdvice({ service, name }: Taken, { machine, fleet: { desired, machines } }: MachineEvidence): string {
   if ('port' in service) return '';
   if (!(name in service.ports)) return `, or write another port into \`${service.kind}_conf\``;
   // All FEs share their ports, so these can change only while no FE is deployed.
   const mayChange = desired.hosts.every(({ address, fe }) => {
     const other = machines.get(address);
-    return fe === null || (other !== undefined && isNew(other, desired));
+    return fe === null || (other !== undefined && isUndeployedMachine(other, desired));
   });
-  if (isNew(machine, desired) && (service.kind === 'be' || mayChange))
+  if (isUndeployedMachine(machine, desired) && (service.kind === 'be' || mayChange))
     return ', or run `npm run ports`, which finds a free port and writes it into cluster.yaml';
   const isDeployed = [...machine.containers, ...machine.by_hand].some(one => one.service === service.name);
   if (isDeployed) return ': this node was deployed with that port';
@@ -41,7 +43,7 @@ function wayOut({ service, name }: Taken, { machine, fleet: { desired, machines 
   return ', or write `fe: none` at this host: all FEs use the same ports, and those that are deployed keep theirs';
 }
 
-export const PORTS: Condition = {
+export const PORTS_ARE_FREE: Condition = {
   ...{ name: 'ports are free', on: 'all', before: 'anything', asks: null },
   // The cluster works without its tools.
   refuses: examined => (taken(examined).every(({ service }) => 'port' in service) ? null : 'E_PORT_TAKEN'),
@@ -58,13 +60,13 @@ export const PORTS: Condition = {
     const todo =
       first?.listener.owner === '?'
         ? 'The SSH user cannot see which program uses the port, and it may belong to this cluster. Log in as root, or set `ssh: { sudo: true }`'
-        : `Stop that program${first === undefined ? '' : wayOut(first, examined)}`;
+        : `Stop that program${first === undefined ? '' : otherPortAdvice(first, examined)}`;
     return { todo, command: '' };
   },
 };
 
 /** Ports of this machine's services that Linux may give to outgoing connections. */
-function portsOfClients({ host }: Examined, range: string, reserved: string): number[] {
+function portsInEphemeralRange({ host }: MachineEvidence, range: string, reserved: string): number[] {
   const [first = 0, last = 0] = range.split(/\s+/).map(Number);
   const kept = reserved
     .split(',')
@@ -75,23 +77,23 @@ function portsOfClients({ host }: Examined, range: string, reserved: string): nu
   );
 }
 
-export const ports: readonly Condition[] = [
-  PORTS,
-  asking({
+export const PORT_CONDITIONS: readonly Condition[] = [
+  PORTS_ARE_FREE,
+  conditionFromFacts({
     ...{ name: 'ports are not given to clients', on: 'all', before: 'add', refuses: null },
     asks: {
-      client_ports: readSetting('net.ipv4.ip_local_port_range'),
-      reserved_ports: readSetting('net.ipv4.ip_local_reserved_ports'),
+      client_ports: readSysctlCommand('net.ipv4.ip_local_port_range'),
+      reserved_ports: readSysctlCommand('net.ipv4.ip_local_reserved_ports'),
     },
     wrong: ({ client_ports: range, reserved_ports: reserved }, examined) => {
-      const given = portsOfClients(examined, range, reserved).join(', ');
+      const given = portsInEphemeralRange(examined, range, reserved).join(', ');
       return given !== '' && `Linux on ${examined.host.address} gives ${given} to any program that connects somewhere.`;
     },
     why: 'The node then cannot start.',
     fix: examined => {
       const { client_ports: range = '', reserved_ports: before = '' } = examined.answer?.machine ?? {};
-      const reserved = [...(/^\d/.test(before) ? [before] : []), ...portsOfClients(examined, range, before)];
-      return writeSetting('net.ipv4.ip_local_reserved_ports', reserved.join(','));
+      const reserved = [...(/^\d/.test(before) ? [before] : []), ...portsInEphemeralRange(examined, range, before)];
+      return sysctlFix('net.ipv4.ip_local_reserved_ports', reserved.join(','));
     },
   }),
 ];

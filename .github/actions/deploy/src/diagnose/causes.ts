@@ -1,61 +1,66 @@
-import { CLOCK } from '../conditions/clock.ts';
+import { CLOCK_AGREES } from '../conditions/clock.ts';
 import { type Condition, fixOf } from '../conditions/condition.ts';
-import { METADATA, STORAGE } from '../conditions/disks.ts';
-import { LIMITS, SPACE } from '../conditions/docker.ts';
+import { META_DISK_HAS_SPACE, STORAGE_DISKS_HAVE_SPACE } from '../conditions/disks.ts';
+import { DOCKER_ALLOWS_ULIMITS, DOCKER_HAS_SPACE } from '../conditions/docker.ts';
 import { fixText } from '../conditions/fix.ts';
-import { AVX2, MEMORY } from '../conditions/hardware.ts';
-import { REVERSE_LOOKUP } from '../conditions/network.ts';
-import { PORTS } from '../conditions/ports.ts';
-import { REACHES } from '../conditions/ways.ts';
-import { lostFolders, missesData, running, runsWithoutData } from '../world/situation.ts';
+import { HAS_AVX2, HAS_ENOUGH_MEMORY } from '../conditions/hardware.ts';
+import { REVERSE_LOOKUP_ANSWERS } from '../conditions/network.ts';
+import { PORTS_ARE_FREE } from '../conditions/ports.ts';
+import { REACHES_OTHER_MACHINES } from '../conditions/ways.ts';
+import { hasLostData, isContainerRunning, lostFolders, runsWithoutData } from '../world/situation.ts';
 import type { Diagnosis } from './diagnosis.ts';
-import { type Evidence, examinedOf } from './evidence.ts';
+import { machineEvidenceOf, type NodeEvidence } from './evidence.ts';
 import {
-  crashes,
-  either,
-  engineError,
-  fullEngine,
-  fullStorage,
+  addressMismatch,
+  answerTimedOut,
+  anySymptom,
+  blockedRoutes,
+  clusterIdMismatch,
+  containerStopped,
+  crashLoop,
+  exceptionInMethod,
+  failsCondition,
+  fullDockerDisk,
+  fullStorageDisk,
   illegalInstruction,
+  inDockerError,
   inLog,
-  inRow,
-  lacks,
+  inLogWhileWaiting,
+  inRowError,
   lostQuorum,
   notListening,
-  only,
-  otherAddress,
-  otherClusterId,
+  onlyForKind,
   outOfMemory,
   refusedByPeer,
-  rowsOfAnother,
-  type Sign,
-  shutRoutes,
-  slow,
-  stopped,
+  rowsOfAnotherCluster,
+  type Symptom,
   takenPort,
-  thrownIn,
-  whileWaiting,
   wrongFeHost,
 } from './signs.ts';
 
 /** A known cause: its symptom, its meaning, and what to do. The first match is the most likely one. */
-export interface Cause {
+export interface KnownCause {
   readonly code: Diagnosis['code'];
-  readonly recognise: Sign;
+  readonly recognise: Symptom;
   readonly cause: string;
-  readonly todo: string | ((evidence: Evidence) => string);
+  readonly todo: string | ((evidence: NodeEvidence) => string);
 }
 
 /** Builds the cause for a node whose machine fails this condition, worded as in `doctor` and a deploy. */
-const without = (condition: Condition, code: Cause['code'], recognise: Sign, cause = condition.why): Cause => ({
+const causeFromCondition = (
+  condition: Condition,
+  code: KnownCause['code'],
+  recognise: Symptom,
+  cause = condition.why,
+): KnownCause => ({
   ...{ code, recognise, cause },
   todo: evidence => {
-    const examined = examinedOf(evidence);
+    const examined = machineEvidenceOf(evidence);
     return examined === null ? 'Run `npm run doctor`.' : fixText(fixOf(condition, examined));
   },
 });
 
-const emptyFolders: Sign = ({ node }) => (missesData(node) ? `${lostFolders(node).join(' and ')} is empty` : null);
+const emptyFolders: Symptom = ({ node }) => (hasLostData(node) ? `${lostFolders(node).join(' and ')} is empty` : null);
 
 const NO_IMAGE = /manifest unknown|pull access denied|no such image/i;
 const NO_LIMITS = /error setting rlimit/i;
@@ -64,11 +69,11 @@ const NO_LIMITS = /error setting rlimit/i;
  * The texts come from StarRocks' NodeMgr, heartbeat_server.cpp and MetaHelper, from BDB JE and Docker, or from real
  * FEs.
  */
-export const causes: readonly Cause[] = [
+export const KNOWN_CAUSES: readonly KnownCause[] = [
   // --- the container cannot run at all
   {
     code: 'D_IMAGE',
-    recognise: either(engineError(NO_IMAGE), ({ node }) =>
+    recognise: anySymptom(inDockerError(NO_IMAGE), ({ node }) =>
       node.machine?.images[node.service.image] === null && node.container === null
         ? `${node.service.image} is not on the machine, and there is no container`
         : null,
@@ -76,32 +81,43 @@ export const causes: readonly Cause[] = [
     cause: 'There is no container: the image could not be pulled, or no deploy has reached this machine yet.',
     todo: 'Deploy. If the pull fails, run `docker pull` for that image on the machine: the error shows whether the registry, the name or the login is wrong.',
   },
-  without(LIMITS, 'D_ULIMIT', engineError(NO_LIMITS)),
+  causeFromCondition(DOCKER_ALLOWS_ULIMITS, 'D_ULIMIT', inDockerError(NO_LIMITS)),
   {
     code: 'D_NOT_STARTED',
     recognise: evidence =>
-      either(engineError(NO_IMAGE), engineError(NO_LIMITS))(evidence) === null ? engineError(/\S/)(evidence) : null,
+      anySymptom(inDockerError(NO_IMAGE), inDockerError(NO_LIMITS))(evidence) === null
+        ? inDockerError(/\S/)(evidence)
+        : null,
     cause: 'Docker could not start its container.',
     todo: 'Fix the error that Docker reports on that machine, then deploy.',
   },
   {
     code: 'D_OPEN_FILES',
-    recognise: only('be', inLog(/File descriptor number is less than/)),
+    recognise: onlyForKind('be', inLog(/File descriptor number is less than/)),
     cause: 'Its container may open fewer files than a BE demands.',
     todo: 'Raise `ulimits.nofile` in cluster.yaml to `min_file_descriptor_number` or more: 60000, unless `be_conf` sets it.',
   },
-  without(MEMORY, 'D_OOM', outOfMemory, 'The kernel killed it: the machine, or its container, ran out of memory.'),
-  without(AVX2, 'D_NO_AVX2', only('be', either(lacks(AVX2), illegalInstruction))),
+  causeFromCondition(
+    HAS_ENOUGH_MEMORY,
+    'D_OOM',
+    outOfMemory,
+    'The kernel killed it: the machine, or its container, ran out of memory.',
+  ),
+  causeFromCondition(
+    HAS_AVX2,
+    'D_NO_AVX2',
+    onlyForKind('be', anySymptom(failsCondition(HAS_AVX2), illegalInstruction)),
+  ),
   {
     code: 'D_OTHER_PROCESSOR',
     recognise: inLog(/exec format error/i),
     cause: 'Its image is for another kind of processor.',
     todo: 'Delete the container and its image on that machine (`docker rm -f`, `docker image rm -f`), then deploy.',
   },
-  without(
-    PORTS,
+  causeFromCondition(
+    PORTS_ARE_FREE,
     'D_PORT_TAKEN',
-    either(
+    anySymptom(
       takenPort,
       inLog(/Fail to listen \S+:\d+/),
       // `dint not start correctlr` is no typo of ours: StarRocks 4 spells it so.
@@ -119,54 +135,60 @@ export const causes: readonly Cause[] = [
     cause: 'The process may not write to one of its folders.',
     todo: 'Check owner, mode and attributes (`lsattr`) of the data and log folders on the machine; SELinux needs the label container_file_t.',
   },
-  without(
-    METADATA,
+  causeFromCondition(
+    META_DISK_HAS_SPACE,
     'D_META_DISK',
-    only('fe', either(inLog(/No space left on device|meta dir.*less than/i), lacks(METADATA))),
+    onlyForKind(
+      'fe',
+      anySymptom(inLog(/No space left on device|meta dir.*less than/i), failsCondition(META_DISK_HAS_SPACE)),
+    ),
   ),
-  without(
-    STORAGE,
+  causeFromCondition(
+    STORAGE_DISKS_HAVE_SPACE,
     'D_STORAGE_DISK',
     // `Capaticy` is StarRocks' own spelling.
-    only(
+    onlyForKind(
       'be',
-      either(
+      anySymptom(
         inLog(/No space left on device|reach capacity limit|exceed limit usage|Capaticy limit exceeded/i),
-        fullStorage,
+        fullStorageDisk,
       ),
     ),
     'A storage disk of the BE is full.',
   ),
   {
     code: 'D_STORAGE_UNWRITABLE',
-    recognise: only('be', inLog(/read write test file failed/)),
+    recognise: onlyForKind('be', inLog(/read write test file failed/)),
     cause: 'The BE cannot write to a storage folder: its disk is full, read-only or broken.',
     todo: 'Look at that disk with `df -h` and `dmesg` on the machine.',
   },
-  without(SPACE, 'D_ENGINE_DISK', fullEngine),
+  causeFromCondition(DOCKER_HAS_SPACE, 'D_ENGINE_DISK', fullDockerDisk),
   {
     code: 'D_CONF',
-    recognise: either(
+    recognise: anySymptom(
       inLog(
         /InvalidConfException|no such env variable|Non-existent environment variable|Invalid value of config|Failed to parse mem limit/i,
       ),
       // This line follows the one that names the key.
       inLog(/error read config file/),
-      whileWaiting(/is not KEY=value|must be (?:a port|an IPv[46] address|0 or 1)/),
+      inLogWhileWaiting(/is not KEY=value|must be (?:a port|an IPv[46] address|0 or 1)/),
     ),
     cause: 'The process does not understand a line of its conf.',
     todo: 'Correct `fe_conf` or `be_conf` in cluster.yaml.',
   },
   {
     code: 'D_JVM',
-    recognise: only('fe', inLog(/Unrecognized VM option|Could not create the Java Virtual Machine|OutOfMemoryError/)),
+    recognise: onlyForKind(
+      'fe',
+      inLog(/Unrecognized VM option|Could not create the Java Virtual Machine|OutOfMemoryError/),
+    ),
     cause: 'The JVM does not start with these options, or its heap is too small.',
     todo: 'Correct `fe_java_options`, or give the FE more `fe_heap`.',
   },
   // --- metadata and identity
   {
     code: 'D_DROPPED',
-    recognise: only(
+    recognise: onlyForKind(
       'fe',
       inLog(
         /current node is not added to the cluster, will exit|is no longer a member of the group|is removed\. will exit/i,
@@ -177,11 +199,11 @@ export const causes: readonly Cause[] = [
   },
   {
     code: 'D_META_PARTIAL',
-    recognise: only(
+    recognise: onlyForKind(
       'fe',
-      either(
+      anySymptom(
         inLog(/bdb dir is empty|role file and version file must both exist|DatabaseNotFoundException.*_jeRepGroupDB/i),
-        whileWaiting(/NOT STARTED: .*(?:is incomplete|cannot be trusted)/),
+        inLogWhileWaiting(/NOT STARTED: .*(?:is incomplete|cannot be trusted)/),
       ),
     ),
     cause: 'Its metadata is incomplete: a join was interrupted, or files were lost.',
@@ -189,13 +211,13 @@ export const causes: readonly Cause[] = [
   },
   {
     code: 'D_NEWER_META',
-    recognise: only('fe', inLog(/UNKNOWN Operation Type/)),
+    recognise: onlyForKind('fe', inLog(/UNKNOWN Operation Type/)),
     cause: 'A newer release wrote a journal entry that the release of this FE cannot read.',
     todo: 'Go back to the newer release. Or set `ignore_unknown_log_id: true` in `fe_conf`, deploy, and remove it once all FEs run.',
   },
   {
     code: 'D_META_UNREADABLE',
-    recognise: only('fe', evidence =>
+    recognise: onlyForKind('fe', evidence =>
       evidence.log.includes('UNKNOWN Operation Type')
         ? null
         : inLog(/load meta block\b.*failed|failed to load journal type|fail to read journal entity/i)(evidence),
@@ -214,28 +236,31 @@ export const causes: readonly Cause[] = [
     recognise: evidence =>
       runsWithoutData(evidence.node)
         ? null
-        : either(whileWaiting(/NOT STARTED: .*Is its disk mounted\?/), emptyFolders)(evidence),
+        : anySymptom(inLogWhileWaiting(/NOT STARTED: .*Is its disk mounted\?/), emptyFolders)(evidence),
     cause: 'It was part of this cluster, but a data folder of it is empty now.',
     todo: 'If a disk is not mounted, mount it and restart the container. If the data is lost for good, deploy: the node starts without that data where the other nodes have it, and otherwise the deploy says what to do.',
   },
   {
     code: 'D_ROLE_CONFLICT',
-    recognise: only('fe', inLog(/current node role is \S+ not match|role.*not match with frontend recorded role/i)),
+    recognise: onlyForKind(
+      'fe',
+      inLog(/current node role is \S+ not match|role.*not match with frontend recorded role/i),
+    ),
     cause: 'Its metadata has another role than its row in SHOW FRONTENDS.',
     todo: 'Put the old role back into cluster.yaml, or change it there and deploy.',
   },
   {
     code: 'D_WRONG_MODE',
-    recognise: only('fe', inLog(/The FQDN of the parsed address/i)),
+    recognise: onlyForKind('fe', inLog(/The FQDN of the parsed address/i)),
     cause: 'It was started with another host type (IP or FQDN) than the one in its metadata.',
     todo: 'Write its `host` in cluster.yaml as SHOW FRONTENDS has it: a name for FQDN mode, an address for IP mode.',
   },
   {
     code: 'D_SECOND_CLUSTER',
-    recognise: either(
-      only('fe', inRow(/invalid parameter|invalid cluster id/i)),
-      only('be', inRow(/Out-dated epoch/i)),
-      rowsOfAnother,
+    recognise: anySymptom(
+      onlyForKind('fe', inRowError(/invalid parameter|invalid cluster id/i)),
+      onlyForKind('be', inRowError(/Out-dated epoch/i)),
+      rowsOfAnotherCluster,
     ),
     cause:
       'Two clusters exist: an FE of this one was once started with empty metadata and no helper, and founded its own.',
@@ -243,19 +268,19 @@ export const causes: readonly Cause[] = [
   },
   {
     code: 'D_CLUSTER_ID',
-    recognise: either(
-      inRow(/Unmatched cluster id/i),
+    recognise: anySymptom(
+      inRowError(/Unmatched cluster id/i),
       inLog(/Unmatched cluster id|cluster id is not equal with helper node|multiple cluster ids is not equal/i),
-      whileWaiting(/NOT STARTED: .*belongs to another cluster/),
-      otherClusterId,
+      inLogWhileWaiting(/NOT STARTED: .*belongs to another cluster/),
+      clusterIdMismatch,
     ),
     cause: 'Its data belongs to another cluster.',
     todo: 'Check that disk and machine are the right ones. If nobody needs that data, move the folder aside by hand and deploy.',
   },
   {
     code: 'D_TOKEN',
-    recognise: either(
-      inRow(/Unmatched token/i),
+    recognise: anySymptom(
+      inRowError(/Unmatched token/i),
       inLog(/token is not equal with helper node|Unmatched run mode with helper node|Unmatched token/i),
     ),
     cause: 'Its token differs from that of this cluster: its metadata or storage comes from another cluster.',
@@ -264,49 +289,55 @@ export const causes: readonly Cause[] = [
   // --- addresses
   {
     code: 'D_ADDRESS',
-    recognise: either(
-      inRow(/FE saved address not match backend address|Unmatched backend ip|heartbeat with localhost ip/i),
+    recognise: anySymptom(
+      inRowError(/FE saved address not match backend address|Unmatched backend ip|heartbeat with localhost ip/i),
       inLog(
         /FE saved address not match backend address|Unmatched backend ip|invalid client host|priority_networks does not include the current IP address/i,
       ),
-      otherAddress,
+      addressMismatch,
     ),
     cause: 'It uses another address of the machine than the one it is registered with.',
     todo: 'Run `ip address` on that machine: the address in cluster.yaml must be on one of its interfaces.',
   },
   {
     code: 'D_OLD_ADDRESS',
-    recognise: only('fe', inLog(/Conflicting hostnames for replica id/)),
+    recognise: onlyForKind('fe', inLog(/Conflicting hostnames for replica id/)),
     cause: 'Its metadata is that of an FE with another address.',
     todo: 'If the machine has a new address, deploy: the FE joins again under that one, or the deploy says what to do if no other FE can lead.',
   },
   {
     code: 'D_NODE_TYPE',
-    recognise: inRow(/Unmatched node type/i),
+    recognise: inRowError(/Unmatched node type/i),
     cause: 'It is registered as a BE and runs as a compute node, or the other way round.',
     todo: 'Drop the row that was added by hand, and deploy: that registers the node as what it is.',
   },
   {
     code: 'D_FE_PORTS_DIFFER',
-    recognise: only('fe', ({ v }) => {
+    recognise: onlyForKind('fe', ({ v }) => {
       const ports = new Set(v.rows?.frontends.map(row => row.edit_log_port));
       return ports.size > 1 ? `edit_log_port differs between the FEs: ${[...ports].join(', ')}` : null;
     }),
     cause: 'FEs of one cluster have different ports: they ask each other on their own http_port and edit_log_port.',
     todo: 'Set the FE ports in `defaults: ports:`, the same for all FEs.',
   },
-  without(CLOCK, 'D_CLOCK', either(inLog(/Clock delta.*exceeds/i), only('fe', lacks(CLOCK)))),
-  without(
-    REVERSE_LOOKUP,
+  causeFromCondition(
+    CLOCK_AGREES,
+    'D_CLOCK',
+    anySymptom(inLog(/Clock delta.*exceeds/i), onlyForKind('fe', failsCondition(CLOCK_AGREES))),
+  ),
+  causeFromCondition(
+    REVERSE_LOOKUP_ANSWERS,
     'D_REVERSE_LOOKUP',
-    only('fe', evidence => (running(evidence.node) ? lacks(REVERSE_LOOKUP)(evidence) : null)),
+    onlyForKind('fe', evidence =>
+      isContainerRunning(evidence.node) ? failsCondition(REVERSE_LOOKUP_ANSWERS)(evidence) : null,
+    ),
   ),
   // --- a follower cannot be added
   {
     code: 'D_QUORUM_LOST',
-    recognise: only(
+    recognise: onlyForKind(
       'fe',
-      either(lostQuorum, evidence =>
+      anySymptom(lostQuorum, evidence =>
         evidence.v.rows === null ? inLog(/InsufficientReplicasException/)(evidence) : null,
       ),
     ),
@@ -315,24 +346,24 @@ export const causes: readonly Cause[] = [
   },
   {
     code: 'D_LOST_LEADERSHIP',
-    recognise: only('fe', inLog(/transfer FE type from LEADER to \w+\. exit/)),
+    recognise: onlyForKind('fe', inLog(/transfer FE type from LEADER to \w+\. exit/)),
     cause: 'It lost the leadership. An FE exits then, and Docker restarts it.',
     todo: 'Look again in a minute. If it happens often, look for a slow metadata disk, long pauses of the JVM, or a bad network.',
   },
-  without(REACHES, 'D_BLOCKED', shutRoutes),
+  causeFromCondition(REACHES_OTHER_MACHINES, 'D_BLOCKED', blockedRoutes),
   {
     code: 'D_NO_ROUTE',
     recognise: evidence =>
-      evidence.node.answers === true ? inRow(/No route to host|Connect timed out/)(evidence) : null,
+      evidence.node.answers === true ? inRowError(/No route to host|Connect timed out/)(evidence) : null,
     cause: 'It answers on its machine, but the leader does not reach it.',
     todo: 'Run `npm run doctor`: the network may be cut, or the leader may know an old address for its name.',
   },
   {
     code: 'D_WAITS_TO_BE_ADDED',
-    recognise: either(
-      whileWaiting(/current node is not added to the group\. please add it first|must register/i),
+    recognise: anySymptom(
+      inLogWhileWaiting(/current node is not added to the group\. please add it first|must register/i),
       ({ node, v }) =>
-        node.row === null && v.rows !== null && running(node)
+        node.row === null && v.rows !== null && isContainerRunning(node)
           ? 'it runs, but has no row in SHOW FRONTENDS or SHOW BACKENDS'
           : null,
     ),
@@ -341,12 +372,12 @@ export const causes: readonly Cause[] = [
   },
   {
     code: 'D_WRONG_HELPER',
-    recognise: only(
+    recognise: onlyForKind(
       'fe',
-      either(
+      anySymptom(
         inLog(/bad environment|helper (?:host|node).*not in local|Do not specify the helper node to FE itself/i),
-        thrownIn('IllegalStateException', 'getClusterIdAndRoleOnStartup'),
-        whileWaiting(/failed to get fe node type from helper/i),
+        exceptionInMethod('IllegalStateException', 'getClusterIdAndRoleOnStartup'),
+        inLogWhileWaiting(/failed to get fe node type from helper/i),
       ),
     ),
     cause: 'Its helper is not an FE of this cluster, is down, or is missing from its own metadata.',
@@ -354,35 +385,38 @@ export const causes: readonly Cause[] = [
   },
   {
     code: 'D_LEADER_NOT_UP',
-    recognise: only(
+    recognise: onlyForKind(
       'fe',
-      whileWaiting(/waiting for an FE of the cluster, .*: (?!no other FE)|no FE of the cluster answered within/),
+      inLogWhileWaiting(/waiting for an FE of the cluster, .*: (?!no other FE)|no FE of the cluster answered within/),
     ),
     cause: 'It waits for an FE to join, and none of the FEs that it knows is ready.',
     todo: 'Start one of those FEs first; `diagnose` shows why it is down.',
   },
   {
     code: 'D_LEADER_UNREACHABLE',
-    recognise: only('fe', refusedByPeer),
+    recognise: onlyForKind('fe', refusedByPeer),
     cause: 'The FE that it wants to join is not up yet.',
     todo: 'Start that FE first; `diagnose` shows why it is down.',
   },
   // --- a BE cannot register
   {
     code: 'D_WRONG_FE_HOST',
-    recognise: only('be', wrongFeHost),
+    recognise: onlyForKind('be', wrongFeHost),
     cause: 'FE_HOST or FE_QUERY_PORT in its starrocks-be.env names no FE of this cluster.',
     todo: 'Deploy: it puts the compiled file back; files on a machine are never edited by hand.',
   },
   {
     code: 'D_FE_NOT_READY',
-    recognise: only('be', whileWaiting(/waiting for the FE cluster|Can't connect to (?:MySQL|server)|ERROR 2003/)),
+    recognise: onlyForKind(
+      'be',
+      inLogWhileWaiting(/waiting for the FE cluster|Can't connect to (?:MySQL|server)|ERROR 2003/),
+    ),
     cause: 'The BE waits for an FE to register it, and no FE answers.',
     todo: 'Start the FEs first. Check that FE_HOST and FE_QUERY_PORT in its starrocks-be.env name one of them.',
   },
   {
     code: 'D_STOPPING',
-    recognise: evidence => (running(evidence.node) ? inRow(/is shutting down/)(evidence) : null),
+    recognise: evidence => (isContainerRunning(evidence.node) ? inRowError(/is shutting down/)(evidence) : null),
     cause: 'It has told the leader that it stops, and has not come back yet.',
     todo: 'Look again in a minute.',
   },
@@ -394,19 +428,19 @@ export const causes: readonly Cause[] = [
   },
   {
     code: 'D_CRASHES',
-    recognise: crashes,
+    recognise: crashLoop,
     cause: 'The process exits soon after each start.',
     todo: 'Read its log (`logs`): the first ERROR before the end is the reason.',
   },
   {
     code: 'D_SLOW',
-    recognise: slow,
+    recognise: answerTimedOut,
     cause: 'The node did not answer in time: it is busy, waits for a machine that is off, or hangs.',
     todo: 'Look again in a minute. If it stays silent, read its `logs`, and restart it.',
   },
   {
     code: 'D_STOPPED',
-    recognise: stopped,
+    recognise: containerStopped,
     cause: 'Somebody stopped it, or the machine was restarted while it was stopped.',
     todo: 'Run `npm run repair -- start`, or deploy.',
   },
@@ -419,7 +453,7 @@ export const causes: readonly Cause[] = [
   {
     code: 'D_STARTING',
     recognise: ({ node, error }) =>
-      running(node) && node.container?.health === 'starting' ? `health: starting. ${error}`.trim() : null,
+      isContainerRunning(node) && node.container?.health === 'starting' ? `health: starting. ${error}`.trim() : null,
     cause: 'It was started a short while ago.',
     todo: 'Look again in a minute.',
   },

@@ -1,20 +1,26 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { fixText } from '../conditions/fix.ts';
-import { isShut, OPEN, REACHES, waysBetween, wayText } from '../conditions/ways.ts';
+import {
+  describeBlockedRoute,
+  isBlockedConnection,
+  OPEN_PORTS_FIX,
+  REACHES_OTHER_MACHINES,
+  routesBetweenNodes,
+} from '../conditions/ways.ts';
 import type { ProbeAnswer } from '../machine/probe.ts';
-import { shortened } from '../safe-text/visible.ts';
-import { placeOf } from '../world/row.ts';
-import { lookAt, type Node, neverRan, type View } from '../world/situation.ts';
-import { type Stranger, strangers } from '../world/strangers.ts';
+import { shortenText } from '../safe-text/visible.ts';
+import { rowEndpoint } from '../world/row.ts';
+import { type ClusterNode, type ClusterView, neverRan, readOnlyView } from '../world/situation.ts';
+import { type UndeclaredRow, undeclaredRows } from '../world/strangers.ts';
 import type { World } from '../world/world.ts';
-import { causes } from './causes.ts';
+import { KNOWN_CAUSES } from './causes.ts';
 import type { Diagnosis } from './diagnosis.ts';
-import { type Evidence, evidenceOf } from './evidence.ts';
-import { firstError } from './excerpt.ts';
-import { unhealthy } from './questions.ts';
-import { failsByItself, stopped } from './signs.ts';
-import { ofMachine } from './unreached.ts';
+import { evidenceOf, type NodeEvidence } from './evidence.ts';
+import { firstLogError } from './excerpt.ts';
+import { unhealthyNodes } from './questions.ts';
+import { containerStopped, crashesOnItsOwn } from './signs.ts';
+import { diagnoseMachine } from './unreached.ts';
 
 /** More causes for one node would only confuse. */
 const PER_NODE = 3;
@@ -24,34 +30,34 @@ const PER_NODE = 3;
  * @param answers of the machines that were asked, by address
  * @param changes what this run has changed before it restarted a node, by node key
  */
-export function diagnose(
+export function diagnoseCluster(
   desired: ClusterJson,
   world: World,
   answers: ReadonlyMap<string, ProbeAnswer>,
   changes: ReadonlyMap<string, string> = new Map(),
 ): Diagnosis[] {
-  const v = lookAt(desired, world);
+  const v = readOnlyView(desired, world);
   const declared = [...v.frontends, ...v.backends];
   if (declared.length > 0 && declared.every(neverRan)) return [{ node: 'cluster', ...NOT_DEPLOYED }];
   const machines = desired.hosts.flatMap(host =>
-    host.maintenance ? [] : (ofMachine(host, v, world.hosts[host.address]) ?? []),
+    host.maintenance ? [] : (diagnoseMachine(host, v, world.hosts[host.address]) ?? []),
   );
   const dark = new Set(machines.map(({ node }) => node));
-  const named = strangers(v).filter(({ code }) => code === 'E_RENAMED');
+  const named = undeclaredRows(v).filter(({ code }) => code === 'E_RENAMED');
   const told = new Set(named.flatMap(({ nodes }) => nodes));
-  const sick = unhealthy(v)
+  const sick = unhealthyNodes(v)
     .filter(node => !dark.has(node.host.address) && !told.has(node))
     .map(node => evidenceOf(v, node, answers));
-  const all = sick.flatMap(evidence => ofNode(evidence, changes.get(evidence.node.key)));
+  const all = sick.flatMap(evidence => diagnoseNode(evidence, changes.get(evidence.node.key)));
   // While no FE leads, a follower that crashes on its own explains why the other nodes wait.
-  const isExplained = v.rows === null && sick.some(one => failsByItself(one) && isFollower(one.node));
+  const isExplained = v.rows === null && sick.some(one => crashesOnItsOwn(one) && isFollower(one.node));
   const nodes = isExplained ? all.filter(({ code }) => !CONSEQUENCES.has(code)) : all;
-  return [...machines, ...named.map(ofName), ...nodes, ...cutWays(v, answers, nodes)];
+  return [...machines, ...named.map(diagnoseRenamedRow), ...nodes, ...diagnoseBlockedRoutes(v, answers, nodes)];
 }
 
-const ofName = ({ row, nodes, message: cause, hint: todo }: Stranger): Diagnosis => ({
-  node: nodes.length === 1 ? (nodes[0]?.key ?? '') : placeOf(row),
-  ...{ code: 'D_RENAMED', seen: `the row ${placeOf(row)}, Alive=${row.alive}`, cause, todo },
+const diagnoseRenamedRow = ({ row, nodes, message: cause, hint: todo }: UndeclaredRow): Diagnosis => ({
+  node: nodes.length === 1 ? (nodes[0]?.key ?? '') : rowEndpoint(row),
+  ...{ code: 'D_RENAMED', seen: `the row ${rowEndpoint(row)}, Alive=${row.alive}`, cause, todo },
 });
 
 /** Codes that only say that a node waits for others. They are left out while another node has a cause of its own. */
@@ -63,20 +69,26 @@ const CONSEQUENCES: ReadonlySet<Diagnosis['code']> = new Set([
   'D_FE_NOT_READY',
 ]);
 
-const isFollower = ({ service }: Node): boolean => service.kind === 'fe' && service.role === 'follower';
+const isFollower = ({ service }: ClusterNode): boolean => service.kind === 'fe' && service.role === 'follower';
 
 /** Finds blocked connections that no unhealthy node has shown yet: all rows stay healthy, but queries fail. */
-function cutWays(v: View, answers: ReadonlyMap<string, ProbeAnswer>, told: readonly Diagnosis[]): Diagnosis[] {
+function diagnoseBlockedRoutes(
+  v: ClusterView,
+  answers: ReadonlyMap<string, ProbeAnswer>,
+  told: readonly Diagnosis[],
+): Diagnosis[] {
   const known = told.map(({ seen }) => seen).join('\n');
-  const shut = waysBetween(v).filter(
-    way => isShut(answers.get(way.from)?.reach[hostPort(way.to, way.port)]) && !known.includes(wayText(way)),
+  const shut = routesBetweenNodes(v).filter(
+    way =>
+      isBlockedConnection(answers.get(way.from)?.reach[hostPort(way.to, way.port)]) &&
+      !known.includes(describeBlockedRoute(way)),
   );
   return [...new Set(shut.map(({ from }) => from))].map(node => {
-    const seen = shut.filter(({ from }) => from === node).map(wayText);
+    const seen = shut.filter(({ from }) => from === node).map(describeBlockedRoute);
     return {
       node,
-      ...{ code: 'D_BLOCKED', cause: REACHES.why, todo: fixText(OPEN) },
-      seen: shortened(seen.join(', '), 300),
+      ...{ code: 'D_BLOCKED', cause: REACHES_OTHER_MACHINES.why, todo: fixText(OPEN_PORTS_FIX) },
+      seen: shortenText(seen.join(', '), 300),
     };
   });
 }
@@ -93,26 +105,26 @@ const VAGUE: ReadonlySet<Diagnosis['code']> = new Set([
 ]);
 
 /** Returns the most likely cause from the last observation and the container's log; null if neither shows a sign. */
-export function causeInLog(v: View, node: Node, log: string): Diagnosis | null {
+export function causeInLog(v: ClusterView, node: ClusterNode, log: string): Diagnosis | null {
   const logs = [{ name: `${node.service.name}/container.log`, text: log }];
   const answer: ProbeAnswer = { containers: {}, logs, reach: {}, machine: {} };
-  const found = ofNode(evidenceOf(v, node, new Map([[node.host.address, answer]])));
+  const found = diagnoseNode(evidenceOf(v, node, new Map([[node.host.address, answer]])));
   return found.find(({ code }) => !VAGUE.has(code)) ?? null;
 }
 
 /** @param change what this run has changed before it restarted the node */
-function ofNode(evidence: Evidence, change?: string): Diagnosis[] {
+function diagnoseNode(evidence: NodeEvidence, change?: string): Diagnosis[] {
   const { node } = evidence;
   if (neverRan(node)) return [{ node: node.key, ...NOT_DEPLOYED }];
-  const found = causes.flatMap(({ code, recognise, cause, todo }): Diagnosis[] => {
+  const found = KNOWN_CAUSES.flatMap(({ code, recognise, cause, todo }): Diagnosis[] => {
     const seen = recognise(evidence);
     if (seen === null) return [];
     return [{ node: node.key, code, seen, cause, todo: typeof todo === 'string' ? todo : todo(evidence) }];
   });
   const own = found.filter(({ code }) => !CONSEQUENCES.has(code)).slice(0, PER_NODE);
   // A node that is stopped waits for nobody.
-  if (stopped(evidence) !== null) return own;
-  if (!failsByItself(evidence)) return found.length > 0 ? found.slice(0, PER_NODE) : [unknownCause(evidence)];
+  if (containerStopped(evidence) !== null) return own;
+  if (!crashesOnItsOwn(evidence)) return found.length > 0 ? found.slice(0, PER_NODE) : [unknownCause(evidence)];
   return change === undefined ? own : own.map(one => afterChange(one, change));
 }
 
@@ -129,9 +141,9 @@ const afterChange = (one: Diagnosis, change: string): Diagnosis => ({
   todo: `Take that change back and deploy, or correct it: ${one.todo.charAt(0).toLowerCase()}${one.todo.slice(1)}`,
 });
 
-function unknownCause({ node, error, log }: Evidence): Diagnosis {
+function unknownCause({ node, error, log }: NodeEvidence): Diagnosis {
   const row = node.row === null ? 'no row' : `Alive=${node.row.alive}${error === '' ? '' : `, ErrMsg: ${error}`}`;
-  const line = firstError(log) ?? '';
+  const line = firstLogError(log) ?? '';
   return {
     node: node.key,
     code: 'D_UNKNOWN',
@@ -141,5 +153,5 @@ function unknownCause({ node, error, log }: Evidence): Diagnosis {
   };
 }
 
-const containerText = ({ container }: Node): string =>
+const containerText = ({ container }: ClusterNode): string =>
   container === null ? 'no container' : `container ${container.state}, ${container.health}`;

@@ -1,5 +1,5 @@
-import { shortened } from '../safe-text/visible.ts';
-import { logLines, sinceUp } from './log-lines.ts';
+import { shortenText } from '../safe-text/visible.ts';
+import { cleanLogLines, linesSinceLastUp } from './log-lines.ts';
 
 const LINES = 30;
 const WIDTH = 400;
@@ -25,7 +25,7 @@ const AS_USUAL = /-entrypoint: (?:waiting|founding|joining|starting) /;
 const COMPLAINT =
   /Exception|\b(?:error|fatal|fail(?:ed|ure)?|invalid|cannot|could not|denied|refused|unrecognized|aborted|sig[a-z]{3,4})\b/i;
 
-function explains(line: string): boolean {
+function isErrorLine(line: string): boolean {
   if (HARMLESS.test(line)) return false;
   if (ENTRYPOINT.test(line)) return !AS_USUAL.test(line);
   return LEVELLED.test(line) ? SEVERE.test(line) : !FRAME.test(line) && COMPLAINT.test(line);
@@ -36,10 +36,10 @@ function explains(line: string): boolean {
  * in which the process itself wrote something: the container may just have started again.
  */
 function lastTrouble(text: string): string[] {
-  const lines = sinceUp(logLines(text));
+  const lines = linesSinceLastUp(cleanLogLines(text));
   const begins = lines.flatMap((line, at) => (BEGINS.test(line) && !BEGINS.test(lines[at - 1] ?? '') ? [at] : []));
   const starts = [...new Set([0, ...begins])].map((from, at, all) => lines.slice(from, all[at + 1]));
-  const failed = starts.findLast(start => start.some(explains));
+  const failed = starts.findLast(start => start.some(isErrorLine));
   return failed ?? starts.findLast(start => start.some(line => !BEGINS.test(line))) ?? starts.at(-1) ?? [];
 }
 
@@ -52,23 +52,23 @@ export const withoutNumbers = (line: string): string => line.replace(/\d+/g, '')
  * @param text the log after redaction: lines are cut here, and nobody would find half a secret later
  * @returns at most 30 lines of about 400 characters, oldest first
  */
-export function excerpt(text: string): string[] {
+export function logExcerpt(text: string): string[] {
   const lines = lastTrouble(text);
-  const errors = lines.flatMap((line, at) => (explains(line) ? [at] : []));
+  const errors = lines.flatMap((line, at) => (isErrorLine(line) ? [at] : []));
   // Keep the first of the lines that say the same.
   const distinct = new Map(errors.toReversed().map(at => [withoutNumbers(lines[at] ?? ''), at]));
   const end = lines.flatMap((line, at) => (FRAME.test(line) ? [] : [at])).slice(errors.length > 0 ? -END : -LINES);
   const kept = new Set(
     [...end, ...[...distinct.values()].toReversed().flatMap(at => [at, ...framesAfter(lines, at)])].slice(0, LINES),
   );
-  return [...kept].sort((a, b) => a - b).map(at => shortened(lines[at] ?? '', WIDTH));
+  return [...kept].sort((a, b) => a - b).map(at => shortenText(lines[at] ?? '', WIDTH));
 }
 
 const framesAfter = (lines: readonly string[], at: number): number[] =>
   Array.from({ length: FRAMES }, (_, index) => at + 1 + index).filter(index => FRAME.test(lines[index] ?? ''));
 
 /** In the details of a problem, the line before a node's log excerpt ends with this text. */
-export const FROM_ITS_LOG = '; from its log:';
+export const LOG_EXCERPT_MARKER = '; from its log:';
 
 /** Number of last lines to show of a log that has no error. */
 const GIST = 3;
@@ -77,18 +77,18 @@ const GIST = 3;
  * Shortens the details of a problem for a page with little room. Of log excerpts, it keeps only the first node's: from
  * its first error on, or else its last lines.
  */
-export function gist(detail: readonly string[]): readonly string[] {
+export function shortenProblemDetail(detail: readonly string[]): readonly string[] {
   const [lead, ...rest] = detail;
-  if (lead?.endsWith(FROM_ITS_LOG) !== true) return detail;
-  const next = rest.findIndex(line => line.endsWith(FROM_ITS_LOG));
+  if (lead?.endsWith(LOG_EXCERPT_MARKER) !== true) return detail;
+  const next = rest.findIndex(line => line.endsWith(LOG_EXCERPT_MARKER));
   const lines = (next < 0 ? rest : rest.slice(0, next)).filter(line => !FRAME.test(line));
-  const error = lines.findIndex(explains);
+  const error = lines.findIndex(isErrorLine);
   return [lead, ...lines.slice(error < 0 ? -GIST : error)];
 }
 
 /** Returns the first error of the last start that failed; null if there is none. */
-export function firstError(text: string): string | null {
-  const line = lastTrouble(text).find(explains);
+export function firstLogError(text: string): string | null {
+  const line = lastTrouble(text).find(isErrorLine);
   return line === undefined ? null : line.trim().slice(0, 300);
 }
 
@@ -103,8 +103,8 @@ const NORMAL_END =
  * Returns true if the last start ended for a reason that may pass by itself. Only the last error counts, not those
  * before.
  */
-export function endedNormally(text: string): boolean {
+export function exitMayBeTransient(text: string): boolean {
   const lines = lastTrouble(text);
-  const last = lines.findLastIndex(line => (SEVERE.test(line) || ENTRYPOINT.test(line)) && explains(line));
+  const last = lines.findLastIndex(line => (SEVERE.test(line) || ENTRYPOINT.test(line)) && isErrorLine(line));
   return last >= 0 && lines.slice(last).some(line => NORMAL_END.test(line));
 }

@@ -1,17 +1,22 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { type Examined, judge, problemsOf, type Task } from '../conditions/condition.ts';
-import { CONDITIONS } from '../conditions/conditions.ts';
+import {
+  evaluateCondition,
+  type MachineEvidence,
+  type MachineTask,
+  refusalsOfResults,
+} from '../conditions/condition.ts';
+import { MACHINE_CONDITIONS } from '../conditions/conditions.ts';
 import { fixText } from '../conditions/fix.ts';
-import { toolWaysBetween, waysBetween } from '../conditions/ways.ts';
+import { routesBetweenNodes, routesFromTools } from '../conditions/ways.ts';
 import type { Problem } from '../error.ts';
-import type { ProbeAnswer, Question } from '../machine/probe.ts';
+import type { ProbeAnswer, ProbeQuestion } from '../machine/probe.ts';
 import type { Wave } from '../plan/plan.ts';
-import { isIdle } from '../world/place.ts';
-import { type Action, RESTARTS } from '../world/step.ts';
-import { type HostWorld, machinesOf, type World } from '../world/world.ts';
-import { namesIn, tries } from './checks.ts';
+import { hasNoNodes } from '../world/place.ts';
+import { RESTART_ACTIONS, type StepAction } from '../world/step.ts';
+import { type ObservedMachine, reachedMachines, type World } from '../world/world.ts';
+import { hostNamesToResolve, routeQuestions } from './checks.ts';
 
-export interface Dangers {
+export interface PreflightResult {
   /** Problems that stop a deploy before it begins. */
   readonly problems: readonly Problem[];
   /** One sentence for each risk that costs time now or may cost data later. */
@@ -25,8 +30,8 @@ interface Compiled {
   readonly files: ReadonlyMap<string, ReadonlyMap<string, Buffer>>;
 }
 
-function reached(desired: ClusterJson, { hosts }: World): Examined[] {
-  const fleet = { desired, machines: machinesOf(hosts) };
+function reached(desired: ClusterJson, { hosts }: World): MachineEvidence[] {
+  const fleet = { desired, machines: reachedMachines(hosts) };
   return desired.hosts.flatMap(host => {
     const machine = fleet.machines.get(host.address);
     return host.maintenance || machine === undefined ? [] : [{ host, machine, fleet }];
@@ -39,38 +44,38 @@ function reached(desired: ClusterJson, { hosts }: World): Examined[] {
  * without questions, because a start can only help. Where Prometheus starts or gets new targets, the machine tests its
  * routes to them. In a cluster with host names, every machine resolves these names.
  */
-export function gateQuestions(
+export function preflightQuestions(
   desired: ClusterJson,
   world: World,
   waves: readonly Pick<Wave, 'steps'>[],
-): Map<string, Question[]> {
-  const actions = new Map<string, Set<Action>>();
+): Map<string, ProbeQuestion[]> {
+  const actions = new Map<string, Set<StepAction>>();
   for (const { host, action } of waves.flatMap(wave => wave.steps))
     if (host !== null) actions.set(host, (actions.get(host) ?? new Set()).add(action));
   const all = reached(desired, world);
-  const names = namesIn(desired);
-  const grows = all.some(({ host, machine }) => !isIdle(host) && actions.has(host.address) && isBare(machine));
+  const names = hostNamesToResolve(desired);
+  const grows = all.some(({ host, machine }) => !hasNoNodes(host) && actions.has(host.address) && isBare(machine));
   const ofNames = names.names === undefined || actions.size === 0 ? null : grows ? 'start' : 'change';
-  const asked = all.map(({ host, machine, fleet }): [string, Question[]] => {
+  const asked = all.map(({ host, machine, fleet }): [string, ProbeQuestion[]] => {
     const { address, deploy_dir: folder } = host;
-    const facts = (before: Task | null): Question[] =>
+    const facts = (before: MachineTask | null): ProbeQuestion[] =>
       before === null ? [] : [{ kind: 'machine', address, folder, before, ...names }];
     const steps = actions.get(address);
-    const before = steps === undefined || isIdle(host) ? null : taskOf(steps, machine);
-    const targets = steps === undefined ? [] : tries(toolWaysBetween(fleet), host);
+    const before = steps === undefined || hasNoNodes(host) ? null : taskOf(steps, machine);
+    const targets = steps === undefined ? [] : routeQuestions(routesFromTools(fleet), host);
     if (before === null) return [address, [...facts(ofNames), ...targets]];
-    return [address, [...facts(before), ...tries(waysBetween(fleet), host), ...targets]];
+    return [address, [...facts(before), ...routeQuestions(routesBetweenNodes(fleet), host), ...targets]];
   });
   return new Map(asked.filter(([, questions]) => questions.length > 0));
 }
 
-const isBare = ({ containers }: HostWorld): boolean => containers.length === 0;
+const isBare = ({ containers }: ObservedMachine): boolean => containers.length === 0;
 
 /** Returns the task whose conditions these steps need; null if they need no questions. */
-function taskOf(steps: ReadonlySet<Action>, machine: HostWorld): Task | null {
+function taskOf(steps: ReadonlySet<StepAction>, machine: ObservedMachine): MachineTask | null {
   if (isBare(machine)) return 'add';
   if (steps.has('reboot')) return 'reboot';
-  return [...steps].some(action => RESTARTS.has(action)) ? 'start' : null;
+  return [...steps].some(action => RESTART_ACTIONS.has(action)) ? 'start' : null;
 }
 
 /**
@@ -78,20 +83,20 @@ function taskOf(steps: ReadonlySet<Action>, machine: HostWorld): Task | null {
  * those that a normal observation shows.
  * @param answers to `preflightQuestions`, by address; a missing answer neither stops nor warns
  */
-export function dangers(
+export function evaluatePreflight(
   { cluster: desired, files }: Compiled,
   world: World,
   answers: ReadonlyMap<string, ProbeAnswer>,
-): Dangers {
-  const needed = CONDITIONS.filter(({ before }) => before !== null);
+): PreflightResult {
+  const needed = MACHINE_CONDITIONS.filter(({ before }) => before !== null);
   const asked = new Set(needed.filter(({ asks }) => asks !== null).map(({ name }) => name));
   const all = reached(desired, world).flatMap(one => {
     const { address } = one.host;
     const answer = answers.get(address);
     if (answer === undefined) return [];
     const examined = { ...one, answer, files: files.get(address) ?? new Map() };
-    const found = needed.flatMap(condition => judge(condition, examined) ?? []);
-    const problems = problemsOf(
+    const found = needed.flatMap(condition => evaluateCondition(condition, examined) ?? []);
+    const problems = refusalsOfResults(
       address,
       found.filter(({ name }) => asked.has(name)),
     );

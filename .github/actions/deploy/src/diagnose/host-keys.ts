@@ -1,15 +1,15 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { hostName, type KnownHosts, keysOf, parseKnownHosts, recognise } from '../ssh/known-hosts.ts';
+import { indexHashedHosts, type KnownHosts, knownKeysOf, parseKnownHosts, sshHostName } from '../ssh/known-hosts.ts';
 
 /** Reads a known_hosts file for the machines of a cluster. @throws DeployError E_KNOWN_HOSTS with the line */
-export function hostKeysFor(cluster: ClusterJson, text: string): KnownHosts {
+export function parseClusterKnownHosts(cluster: ClusterJson, text: string): KnownHosts {
   const known = parseKnownHosts(text);
-  recognise(known, unpinned(cluster));
+  indexHashedHosts(known, unpinned(cluster));
   return known;
 }
 
 /** An SSH server of a machine or of a bastion. */
-export interface SshPlace {
+export interface SshServer {
   readonly host: string;
   readonly port: number;
   /** The machine, if it is behind a bastion; null if the server is reached directly. */
@@ -17,23 +17,24 @@ export interface SshPlace {
 }
 
 /** Returns the server's name in known_hosts. */
-export const nameOf = ({ host, port }: SshPlace): string => hostName(host, port);
+export const knownHostsName = ({ host, port }: SshServer): string => sshHostName(host, port);
 
 /** Returns the machines and bastions whose key is neither in cluster.yaml nor in known_hosts. */
-export function withoutKey(cluster: ClusterJson, known: KnownHosts): SshPlace[] {
+export function serversWithoutKey(cluster: ClusterJson, known: KnownHosts): SshServer[] {
   const places = unpinned(cluster);
-  recognise(known, places);
-  return places.filter(({ host, port }) => keysOf(known, host, port).keys.length === 0);
+  indexHashedHosts(known, places);
+  return places.filter(({ host, port }) => knownKeysOf(known, host, port).keys.length === 0);
 }
 
 /** Returns the names in known_hosts of the machines and bastions that have no key. */
-export const untrusted = (cluster: ClusterJson, known: KnownHosts): string[] => withoutKey(cluster, known).map(nameOf);
+export const untrustedHostNames = (cluster: ClusterJson, known: KnownHosts): string[] =>
+  serversWithoutKey(cluster, known).map(knownHostsName);
 
 /** Machines and bastions whose key cluster.yaml does not pin, each once. */
-function unpinned({ hosts }: ClusterJson): SshPlace[] {
+function unpinned({ hosts }: ClusterJson): SshServer[] {
   const all = hosts
     .filter(({ maintenance }) => !maintenance)
-    .flatMap((host): (SshPlace & { host_key: string | null })[] => {
+    .flatMap((host): (SshServer & { host_key: string | null })[] => {
       const { bastion } = host.ssh;
       return bastion === null
         ? [{ ...host.ssh, behind: null }]
@@ -42,5 +43,7 @@ function unpinned({ hosts }: ClusterJson): SshPlace[] {
             { ...bastion, behind: null },
           ];
     });
-  return [...new Map(all.filter(({ host_key }) => host_key === null).map(place => [nameOf(place), place])).values()];
+  return [
+    ...new Map(all.filter(({ host_key }) => host_key === null).map(place => [knownHostsName(place), place])).values(),
+  ];
 }

@@ -5,7 +5,7 @@ const colours = /\u001b\[[0-9;?]*[ -/]*[@-~]/g;
 const XML = /^\s*<.*>\s*$|^=+$/;
 
 /** Returns the lines of a log without colours, blank lines and XML, oldest first. */
-export const logLines = (text: string): string[] =>
+export const cleanLogLines = (text: string): string[] =>
   text
     .replace(colours, '')
     .split('\n')
@@ -19,14 +19,14 @@ export const logLines = (text: string): string[] =>
 const UP = /\b(?:FE|BE) started successfully|heartbeat has started listening port|HeartBeat Service started correctly/;
 
 /** Returns the lines after the last one that matches, because older problems are over. */
-export const since = (sign: RegExp, lines: readonly string[]): string[] =>
+export const linesAfterLast = (sign: RegExp, lines: readonly string[]): string[] =>
   lines.slice(lines.findLastIndex(line => sign.test(line)) + 1);
 
 /** Returns the lines since the node was last up. */
-export const sinceUp = (lines: readonly string[]): string[] => since(UP, lines);
+export const linesSinceLastUp = (lines: readonly string[]): string[] => linesAfterLast(UP, lines);
 
 /** Returns the last line that matches, short enough for a table. */
-export function lineWith(text: string, sign: RegExp): string | null {
+export function lastMatchingLine(text: string, sign: RegExp): string | null {
   const line = text.split('\n').findLast(one => sign.test(one));
   return line === undefined ? null : line.trim().slice(0, 300);
 }
@@ -35,4 +35,4 @@ export function lineWith(text: string, sign: RegExp): string | null {
 const STAMP = /\b[IWEF]\d{4,8} [\d:.]+ +(?:\d+ )?\S+:\d+\] |\b\d{4}-\d\d-\d\d \S+ [A-Z]{4,5} \([^[]*\) \[[^\]]*\] /;
 
 /** Removes the prefix of a log line for a narrow page, where the prefix alone would fill most of the line. */
-export const withoutStamp = (line: string): string => line.replace(STAMP, '');
+export const withoutLogPrefix = (line: string): string => line.replace(STAMP, '');

@@ -1,13 +1,13 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { OURS, ROOT } from '../conditions/access.ts';
-import { type Condition, type Examined, judge } from '../conditions/condition.ts';
-import { ENGINE } from '../conditions/docker.ts';
+import { HAS_ROOT_RIGHTS, NOT_IN_OTHER_CLUSTER } from '../conditions/access.ts';
+import { type Condition, evaluateCondition, type MachineEvidence } from '../conditions/condition.ts';
+import { DOCKER_WORKS } from '../conditions/docker.ts';
 import { fixText } from '../conditions/fix.ts';
-import { FORWARDING, LET_FORWARD } from '../conditions/network.ts';
-import type { HostWorld, Known } from '../world/world.ts';
+import { SSH_FORWARDING_FIX, SSH_FORWARDS_PORTS } from '../conditions/network.ts';
+import type { Known, ObservedMachine } from '../world/world.ts';
 import type { Diagnosis } from './diagnosis.ts';
 
-interface Cause {
+interface UnreachedCause {
   readonly sign: RegExp;
   readonly code: Diagnosis['code'];
   readonly cause: string;
@@ -18,7 +18,7 @@ interface Cause {
  * Matches the text of our own problems, because nothing else is known of a machine that was not reached. The first
  * match wins.
  */
-const UNREACHED: readonly Cause[] = [
+const UNREACHED: readonly UnreachedCause[] = [
   {
     sign: /through the bastion/,
     code: 'D_BASTION',
@@ -58,8 +58,8 @@ const UNREACHED: readonly Cause[] = [
   {
     sign: /forwards no ports/,
     code: 'D_NO_FORWARDING',
-    cause: FORWARDING.why,
-    todo: fixText(LET_FORWARD),
+    cause: SSH_FORWARDS_PORTS.why,
+    todo: fixText(SSH_FORWARDING_FIX),
   },
   {
     sign: /^sudo on /,
@@ -75,7 +75,7 @@ const UNREACHED: readonly Cause[] = [
   },
 ];
 
-const SILENT: Omit<Cause, 'sign'> = {
+const SILENT: Omit<UnreachedCause, 'sign'> = {
   code: 'D_UNREACHABLE',
   cause: 'The machine does not answer over SSH: it is down, or its network is.',
   todo: 'Look at the machine’s console; set `maintenance: true` for it while it is away.',
@@ -83,16 +83,16 @@ const SILENT: Omit<Cause, 'sign'> = {
 
 /** Conditions that hide all nodes of a machine that answered; the first match wins. */
 const HIDING: readonly (readonly [Diagnosis['code'], Condition])[] = [
-  ['D_OTHER_CLUSTER', OURS],
-  ['D_PERMISSION', ROOT],
-  ['D_DOCKER', ENGINE],
+  ['D_OTHER_CLUSTER', NOT_IN_OTHER_CLUSTER],
+  ['D_PERMISSION', HAS_ROOT_RIGHTS],
+  ['D_DOCKER', DOCKER_WORKS],
 ];
 
 /** Returns the reason why nobody can check the nodes of a machine; null if nothing prevents it. */
-export function ofMachine(
+export function diagnoseMachine(
   host: CompiledHost,
-  fleet: Examined['fleet'],
-  answer: Known<HostWorld> | undefined,
+  fleet: MachineEvidence['fleet'],
+  answer: Known<ObservedMachine> | undefined,
 ): Diagnosis | null {
   const { address: node } = host;
   if (answer?.known !== true) {
@@ -102,9 +102,9 @@ export function ofMachine(
   }
   const examined = { host, machine: answer.value, fleet };
   for (const [code, condition] of HIDING) {
-    const found = judge(condition, examined);
+    const found = evaluateCondition(condition, examined);
     // Without root, much can still be seen as long as Docker answers.
-    if (found === null || found.code === null || (condition === ROOT && answer.value.docker.known)) continue;
+    if (found === null || found.code === null || (condition === HAS_ROOT_RIGHTS && answer.value.docker.known)) continue;
     return {
       node,
       code,

@@ -12,7 +12,7 @@ export interface BranchCommit {
 }
 
 /** GitHub accepts up to 7 MB of text in one tree, so larger files are uploaded as separate blobs. */
-const INLINE = 100_000;
+const MAX_INLINE_LENGTH = 100_000;
 
 /** Creates one commit on top of `parent`, and force-moves the branch to it. */
 export async function commitToBranch(github: GitHub, { branch, parent, message, files }: BranchCommit): Promise<void> {
@@ -20,7 +20,7 @@ export async function commitToBranch(github: GitHub, { branch, parent, message, 
   for (const { path, mode, text } of files) {
     const entry = { path, mode, type: 'blob' };
     if (text === null) tree.push({ ...entry, sha: null });
-    else if (text.length < INLINE) tree.push({ ...entry, content: text });
+    else if (text.length < MAX_INLINE_LENGTH) tree.push({ ...entry, content: text });
     else {
       const content = Buffer.from(text).toString('base64');
       tree.push({ ...entry, sha: (await github.post<Sha>('git/blobs', { content, encoding: 'base64' })).sha });
@@ -43,18 +43,18 @@ interface Sha {
   readonly sha: string;
 }
 
-export interface PullText {
+export interface PullRequestText {
   readonly title: string;
   readonly body: string;
 }
 
-interface Pull extends PullText {
+interface Pull extends PullRequestText {
   readonly number: number;
   readonly state: 'open' | 'closed';
 }
 
 /** Returns the pull request that was opened last from a branch, or null. */
-export async function lastPull(github: GitHub, owner: string, branch: string): Promise<Pull | null> {
+export async function lastPullRequest(github: GitHub, owner: string, branch: string): Promise<Pull | null> {
   const query = `state=all&sort=created&direction=desc&per_page=1&head=${encodeURIComponent(`${owner}:${branch}`)}`;
   const [last] = await github.get<Pull[]>(`pulls?${query}`);
   return last ?? null;

@@ -1,8 +1,8 @@
 import { setTimeout } from 'node:timers/promises';
 import { HttpClient } from '@actions/http-client';
 import { BearerCredentialHandler } from '@actions/http-client/lib/auth';
-import { DeployError, orNull } from '../error.ts';
-import { pauseFor } from './rate-limit.ts';
+import { DeployError, nullOnDeployError } from '../error.ts';
+import { rateLimitWaitSeconds } from './rate-limit.ts';
 
 /** GitHub's REST API for one repository. Requests go through the proxy that the runner's environment names. */
 export interface GitHub {
@@ -17,13 +17,13 @@ export interface GitHub {
 export type Env = Readonly<Record<string, string | undefined>>;
 
 /** Returns the URL of the API, which differs on GitHub Enterprise Server. */
-export const apiOf = (env: Env): string => env['GITHUB_API_URL'] ?? 'https://api.github.com';
+export const gitHubApiUrl = (env: Env): string => env['GITHUB_API_URL'] ?? 'https://api.github.com';
 
 export interface GitHubAccess {
   readonly token: string;
   /** `owner/name` */
   readonly repository: string;
-  /** The result of `apiOf`. */
+  /** The result of `gitHubApiUrl`. */
   readonly api: string;
   /** Waits for the end of a rate limit. */
   readonly wait?: (seconds: number) => Promise<void>;
@@ -35,7 +35,7 @@ const MAX_PAGES = 30;
 /**
  * Seconds that one client waits for rate limits in total. The shortest job that uses a client ends after ten minutes.
  */
-const PATIENCE = 300;
+const MAX_RATE_LIMIT_WAIT_SECONDS = 300;
 
 interface Refusal {
   /** `POST issues/7/comments` */
@@ -79,7 +79,7 @@ function hintFor(refusal: Refusal): string {
 }
 
 /** Returns a client whose methods wait for the end of a rate limit, and throw GitHubError. */
-export function gitHub({ token, repository, api, wait = waitAloud }: GitHubAccess): GitHub {
+export function createGitHubClient({ token, repository, api, wait = announceAndWait }: GitHubAccess): GitHub {
   const client = new HttpClient('starrocks-ha', [new BearerCredentialHandler(token)], {
     allowRetries: true,
     maxRetries: 3,
@@ -91,7 +91,7 @@ export function gitHub({ token, repository, api, wait = waitAloud }: GitHubAcces
     socketTimeout: 30_000,
   });
   const url = (path: string) => (path.startsWith('/') ? `${api}${path}` : `${api}/repos/${repository}/${path}`);
-  let patience = PATIENCE;
+  let patience = MAX_RATE_LIMIT_WAIT_SECONDS;
   let waiting: Promise<void> | null = null;
   /** Waits and returns true; returns false if that would take too long. */
   const sitOut = async (seconds: number): Promise<boolean> => {
@@ -114,8 +114,8 @@ export function gitHub({ token, repository, api, wait = waitAloud }: GitHubAcces
       });
       const { status } = answer;
       if (status >= 200 && status < 300) return answer.value as T;
-      const said = wordsOf(answer);
-      const pause = pauseFor({ ...answer, said }, Date.now());
+      const said = errorMessageOf(answer);
+      const pause = rateLimitWaitSeconds({ ...answer, said }, Date.now());
       if (pause === null) throw new GitHubError({ asked, status, said, limited: null });
       if (!(await sitOut(pause))) throw new GitHubError({ asked, status, said, limited: Math.ceil(pause / 60) });
     }
@@ -137,7 +137,7 @@ export function gitHub({ token, repository, api, wait = waitAloud }: GitHubAcces
   };
 }
 
-async function waitAloud(seconds: number): Promise<void> {
+async function announceAndWait(seconds: number): Promise<void> {
   process.stderr.write(`GitHub's rate limit is reached. Trying again in ${seconds} s.\n`);
   await setTimeout(seconds * 1000);
 }
@@ -166,7 +166,7 @@ function parsed(text: string): unknown {
 }
 
 /** Returns the message and the errors that explain it: `Validation Failed: body is too long`. */
-function wordsOf({ value }: Answer): string {
+function errorMessageOf({ value }: Answer): string {
   if (typeof value !== 'object' || value === null) return String(value);
   const { message, errors } = value as { readonly message?: unknown; readonly errors?: unknown };
   const reasons = (Array.isArray(errors) ? errors : []).map(one => String(one?.message ?? one?.code ?? one));
@@ -180,13 +180,13 @@ export interface Author {
 }
 
 /** Returns the token's account; null for a workflow's token, which is not allowed to read it. */
-export const viewer = (github: GitHub): Promise<Author | null> => orNull(github.get<Author>('/user'));
+export const tokenAccount = (github: GitHub): Promise<Author | null> => nullOnDeployError(github.get<Author>('/user'));
 
 /**
  * Returns a test for whether an author is our own account, because anybody can copy our marker into a comment. Workflow
  * tokens write as bots.
  */
-export const wroteIt =
+export const isOwnAuthor =
   (me: Author | null) =>
   (author: Author | null): boolean =>
     author !== null && (me === null ? author.type === 'Bot' : author.login === me.login);

@@ -3,14 +3,14 @@ import { join } from 'node:path';
 import { HttpClient } from '@actions/http-client';
 import { DeployError } from '../error.ts';
 import type { Env } from './client.ts';
-import { apiAt, tokenFor } from './server.ts';
+import { apiUrlOfServer, tokenForServer } from './server.ts';
 
 interface ReleaseAnswer {
   readonly tag_name: string;
   readonly assets: readonly { readonly name: string; readonly url: string }[];
 }
 
-export interface ReleasePlace {
+export interface ReleaseLocation {
   /** `github.com`, or an Enterprise Server. */
   readonly host: string;
   /** `owner/name` */
@@ -25,11 +25,11 @@ export interface ReleasePlace {
  * @throws NoRelease
  */
 export async function downloadRelease(
-  { host, repository, tag }: ReleasePlace,
+  { host, repository, tag }: ReleaseLocation,
   folder: string,
   env: Env,
 ): Promise<{ tarball: string; sums: string }> {
-  const token = tokenFor(host, env);
+  const token = tokenForServer(host, env);
   const client = new HttpClient('starrocks-ha', [], { allowRetries: true, maxRetries: 3, socketTimeout: 60_000 });
   const get = async (url: string, accept: string): Promise<Buffer> => {
     const headers = { Accept: accept, ...(token ? { Authorization: `Bearer ${token}` } : {}) };
@@ -42,7 +42,7 @@ export async function downloadRelease(
     if (statusCode !== 200) throw failed(`GitHub answered ${url} with ${statusCode}`);
     return (await answer.readBodyBuffer?.()) ?? Buffer.alloc(0);
   };
-  const path = `${apiAt(host, env)}/repos/${repository}/releases/${tag === null ? 'latest' : `tags/${tag}`}`;
+  const path = `${apiUrlOfServer(host, env)}/repos/${repository}/releases/${tag === null ? 'latest' : `tags/${tag}`}`;
   const release: ReleaseAnswer = JSON.parse((await get(path, 'application/vnd.github+json')).toString());
   const asset = async (what: string, wanted: RegExp) => {
     const found = release.assets.find(({ name }) => wanted.test(name));
@@ -57,17 +57,17 @@ export async function downloadRelease(
 }
 
 /** The hint for a repository that has no source of releases recorded. */
-export const SAY_ONCE = 'Say it once: npm run update -- github.com/OWNER/REPOSITORY.';
+export const RELEASE_SOURCE_HINT = 'Say it once: npm run update -- github.com/OWNER/REPOSITORY.';
 
 /** The release does not exist or cannot be reached, as opposed to being invalid. */
-export class NoRelease extends DeployError {
+export class NoReleaseError extends DeployError {
   constructor(message: string, hint: string) {
     super({ code: 'E_RELEASE', message, hint });
   }
 }
 
-const failed = (what: string): NoRelease =>
-  new NoRelease(
+const failed = (what: string): NoReleaseError =>
+  new NoReleaseError(
     `${what}.`,
-    `${SAY_ONCE} The URL of a git repository gives its newest commit. A private repository needs a token in GH_TOKEN.`,
+    `${RELEASE_SOURCE_HINT} The URL of a git repository gives its newest commit. A private repository needs a token in GH_TOKEN.`,
   );

@@ -5,13 +5,13 @@ import type { Env } from './client.ts';
 const GITHUB = 'github.com';
 
 /** GitHub's own servers: github.com, and those of companies below ghe.com. */
-const isGitHubs = (host: string): boolean => host === GITHUB || host.endsWith('.ghe.com');
+const isHostedByGitHub = (host: string): boolean => host === GITHUB || host.endsWith('.ghe.com');
 
 /**
  * Returns the host of a git URL such as `git@ghe.example:acme/infra.git`; null for a folder of this machine.
  * https URLs keep their port, because the API has the same.
  */
-export function hostOf(url: string): string | null {
+export function gitUrlHost(url: string): string | null {
   const text = url.trim().replace(/^git\+/, '');
   const [, scheme, ofUrl] = /^(https?|ssh|git):\/\/(?:[^/@]*@)?([^/]+)\//i.exec(text) ?? [];
   const found = ofUrl ?? /^(?:[^/@:]+@)?([^/:]{2,}):(?!\/\/)/.exec(text)?.[1];
@@ -21,22 +21,22 @@ export function hostOf(url: string): string | null {
 }
 
 /** Returns the repository of a git URL, `owner/name`; null where there is none. */
-export const repositoryOf = (url: string): string | null =>
+export const gitUrlRepository = (url: string): string | null =>
   /[/:]([^/:]+\/[^/]+?)(?:\.git)?\/?$/.exec(url.trim())?.[1] ?? null;
 
 /** Returns the server on which this workflow runs; null in a terminal. */
 const serverOfRun = (env: Env): string | null => {
   const url = env['GITHUB_SERVER_URL'];
-  return url ? hostOf(`${url}/`) : null;
+  return url ? gitUrlHost(`${url}/`) : null;
 };
 
 /** Returns the server for an `OWNER/REPOSITORY` that names no host. */
-export const nearestServer = (env: Env): string => serverOfRun(env) ?? GITHUB;
+export const defaultGitHubServer = (env: Env): string => serverOfRun(env) ?? GITHUB;
 
-export function apiAt(host: string, env: Env): string {
+export function apiUrlOfServer(host: string, env: Env): string {
   const [own, api] = [serverOfRun(env), env['GITHUB_API_URL']];
   if (api && (own === null || own === host)) return api;
-  if (isGitHubs(host)) return `https://api.${host}`;
+  if (isHostedByGitHub(host)) return `https://api.${host}`;
   return `https://${host}/api/v3`;
 }
 
@@ -44,16 +44,16 @@ export function apiAt(host: string, env: Env): string {
  * Returns the token for a server. The token of one server never goes to another: a workflow's own belongs to its
  * server, and the variables for Enterprise Server are those of `gh` (`gh help environment`).
  */
-export function tokenFor(host: string, env: Env): string | null {
+export function tokenForServer(host: string, env: Env): string | null {
   const own = serverOfRun(env);
-  const enterprise = isGitHubs(host) ? '' : env['GH_ENTERPRISE_TOKEN'] || env['GITHUB_ENTERPRISE_TOKEN'];
+  const enterprise = isHostedByGitHub(host) ? '' : env['GH_ENTERPRISE_TOKEN'] || env['GITHUB_ENTERPRISE_TOKEN'];
   const other = own === null || own === host ? env['GH_TOKEN'] || env['GITHUB_TOKEN'] : '';
   return enterprise || other || null;
 }
 
 /** Returns the command that gives `gh`'s token of a server to this program. */
-export const tokenCommand = (host: string): string =>
-  isGitHubs(host)
+export const exportTokenCommand = (host: string): string =>
+  isHostedByGitHub(host)
     ? 'export GH_TOKEN="$(gh auth token)"'
     : `export GH_ENTERPRISE_TOKEN="$(gh auth token --hostname ${host})"`;
 
@@ -61,9 +61,9 @@ export const tokenCommand = (host: string): string =>
  * Checks whether a server is GitHub, without sending a token, so that GitLab and others never receive one. An
  * Enterprise Server has the path /meta, and answers 401 there in private mode.
  */
-export async function isGitHub(host: string, env: Env): Promise<boolean> {
-  const api = apiAt(host, env);
-  if (isGitHubs(host) || api === env['GITHUB_API_URL']) return true;
+export async function isGitHubServer(host: string, env: Env): Promise<boolean> {
+  const api = apiUrlOfServer(host, env);
+  if (isHostedByGitHub(host) || api === env['GITHUB_API_URL']) return true;
   const client = new HttpClient('starrocks-ha', [], { socketTimeout: 10_000 });
   const answer = await client.get(`${api}/meta`).catch(() => null);
   answer?.message.resume();

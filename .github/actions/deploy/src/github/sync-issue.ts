@@ -1,4 +1,4 @@
-import { type Author, type GitHub, viewer, wroteIt } from './client.ts';
+import { type Author, type GitHub, isOwnAuthor, tokenAccount } from './client.ts';
 
 interface Issue {
   readonly number: number;
@@ -17,7 +17,7 @@ export interface IssueText {
   readonly body: string;
 }
 
-export type Synced = 'opened' | 'updated' | 'unchanged' | 'reopened' | 'closed' | 'none';
+export type IssueSyncResult = 'opened' | 'updated' | 'unchanged' | 'reopened' | 'closed' | 'none';
 
 /**
  * Finds the issue quickly among thousands. It may be absent: a token may not be allowed to set labels, and a person may
@@ -25,7 +25,7 @@ export type Synced = 'opened' | 'updated' | 'unchanged' | 'reopened' | 'closed' 
  */
 const LABEL = 'starrocks-drift';
 /** The account of workflow tokens, which cannot look up their own account. */
-const WORKFLOWS = 'github-actions[bot]';
+const WORKFLOW_BOT = 'github-actions[bot]';
 
 /**
  * Keeps one issue of ours up to date: finds it by its marker, opens it if there is something to report, and closes it
@@ -37,7 +37,7 @@ export async function syncIssue(
   marker: string,
   text: (before: string | null) => IssueText | null,
   farewell: string,
-): Promise<Synced> {
+): Promise<IssueSyncResult> {
   const there = await find(github, marker);
   const open = there?.state === 'open';
   const wanted = text(open ? there.body : null);
@@ -62,9 +62,9 @@ export async function syncIssue(
 
 /** Returns the open issue, or else the latest: by its label first, then by its author. */
 async function find(github: GitHub, marker: string): Promise<Issue | undefined> {
-  const me = await viewer(github);
-  const ours = wroteIt(me);
-  const creator = encodeURIComponent(me?.login ?? WORKFLOWS);
+  const me = await tokenAccount(github);
+  const ours = isOwnAuthor(me);
+  const creator = encodeURIComponent(me?.login ?? WORKFLOW_BOT);
   for (const filter of [`labels=${LABEL}`, `creator=${creator}`]) {
     const all = await github.list<Issue>(`issues?state=all&${filter}&sort=created&direction=asc`);
     const mine = all.filter(

@@ -1,5 +1,5 @@
 import { DeployError } from '../error.ts';
-import { type Author, type GitHub, GitHubError, viewer, wroteIt } from './client.ts';
+import { type Author, type GitHub, GitHubError, isOwnAuthor, tokenAccount } from './client.ts';
 
 interface Comment {
   readonly id: number;
@@ -7,7 +7,7 @@ interface Comment {
   readonly user: Author | null;
 }
 
-export type Upserted = 'created' | 'updated' | 'unchanged';
+export type CommentUpsertResult = 'created' | 'updated' | 'unchanged';
 
 /**
  * Creates our one comment on a pull request, or updates it in place. If there are several, updates the oldest.
@@ -15,7 +15,12 @@ export type Upserted = 'created' | 'updated' | 'unchanged';
  * @throws GitHubError if there is no comment of ours and none could be written; DeployError E_OLD_PLAN if an earlier
  * comment could not be updated
  */
-export async function upsertComment(github: GitHub, pull: number, marker: string, body: string): Promise<Upserted> {
+export async function upsertComment(
+  github: GitHub,
+  pull: number,
+  marker: string,
+  body: string,
+): Promise<CommentUpsertResult> {
   const updated = await updateComment(github, pull, marker, body);
   if (updated !== null) return updated;
   await github.post(`issues/${pull}/comments`, { body });
@@ -29,9 +34,9 @@ export async function updateComment(
   marker: string,
   body: string,
 ): Promise<'updated' | 'unchanged' | null> {
-  const all = await github.list<Comment>(`issues/${pull}/comments`).catch(oldPlanMayStay);
+  const all = await github.list<Comment>(`issues/${pull}/comments`).catch(throwOldPlanError);
   const marked = all.filter(comment => comment.body?.startsWith(marker) === true);
-  const ours = marked.length === 0 ? () => false : wroteIt(await viewer(github));
+  const ours = marked.length === 0 ? () => false : isOwnAuthor(await tokenAccount(github));
   const [there] = marked.filter(comment => ours(comment.user));
   if (there === undefined) return null;
   if (there.body === body) return 'unchanged';
@@ -42,7 +47,7 @@ export async function updateComment(
 }
 
 /** Throws E_OLD_PLAN, except for a token that may not even read comments, because such a token has written none. */
-export function oldPlanMayStay(error: unknown): never {
+export function throwOldPlanError(error: unknown): never {
   if (error instanceof GitHubError && error.problem.code === 'E_GITHUB_FORBIDDEN') throw error;
   throw oldPlan('may still show the plan of an earlier commit', error);
 }

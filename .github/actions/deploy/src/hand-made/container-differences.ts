@@ -1,8 +1,8 @@
 import { parse } from 'yaml';
-import { isReserved } from '#compiler/rules/environment.ts';
+import { isReservedEnvName } from '#compiler/rules/environment.ts';
 import { holdsSecret } from '#compiler/rules/secret-conf.ts';
-import { isOfOthers, isOldScript } from '#compiler/rules/without-effect.ts';
-import type { HandMade } from '../world/world.ts';
+import { isAppEnvVariable, isUnusedScript } from '#compiler/rules/without-effect.ts';
+import type { HandMadeContainer } from '../world/world.ts';
 
 /** Keys of `ulimits` without a default of this program. */
 const LIMITS = { core: 'limit on core files', memlock: 'limit on locked memory', stack: 'limit on stacks' };
@@ -24,31 +24,35 @@ interface ComposeService {
  * @param compose the compiled docker-compose.yml
  * @param secrets names of the environment variables that the next deploy brings
  */
-export function containerDifferences(hand: HandMade, compose: string, secrets: readonly string[] = []): string[] {
+export function containerDifferences(
+  hand: HandMadeContainer,
+  compose: string,
+  secrets: readonly string[] = [],
+): string[] {
   const service = serviceOf(hand.service, compose);
   const kind = hand.service === 'starrocks-fe' ? 'fe' : 'be';
   const cpus = service.cpu_quota === undefined ? undefined : service.cpu_quota / 100_000;
   return [
-    ...otherUser(hand.user, service.command ?? []),
-    ...environment(hand, service, { kind, secrets }),
-    ...limit('CPU limit', `resources.${kind}_cpus`, hand.cpus, cpus),
-    ...(kind === 'be' ? limit('set of CPUs', 'be.cpuset', hand.cpuset, service.cpuset) : []),
-    ...limit(
+    ...userDifference(hand.user, service.command ?? []),
+    ...environmentDifferences(hand, service, { kind, secrets }),
+    ...limitDifference('CPU limit', `resources.${kind}_cpus`, hand.cpus, cpus),
+    ...(kind === 'be' ? limitDifference('set of CPUs', 'be.cpuset', hand.cpuset, service.cpuset) : []),
+    ...limitDifference(
       'set of NUMA nodes',
       kind === 'be' ? 'be.memory_nodes' : 'resources.memory_nodes',
       hand.memory_nodes,
       service['x-memory-nodes'],
     ),
     ...Object.entries(LIMITS).flatMap(([name, words]) =>
-      limit(words, `ulimits.${name}`, hand.limits?.[name], service.ulimits?.[name]?.hard),
+      limitDifference(words, `ulimits.${name}`, hand.limits?.[name], service.ulimits?.[name]?.hard),
     ),
-    ...names(hand.extra_hosts ?? [], service.command ?? []),
-    ...files(hand, mountsOf(service), kind),
+    ...lostHostNames(hand.extra_hosts ?? [], service.command ?? []),
+    ...lostMounts(hand, mountsOf(service), kind),
   ];
 }
 
 /** @param command the compiled one, which names the user behind its script */
-function otherUser(is = 'root', command: readonly string[]): string[] {
+function userDifference(is = 'root', command: readonly string[]): string[] {
   const wanted = command[command.findIndex(word => word.endsWith('/as-user.sh')) + 1] ?? '';
   const next = /^\d+(:\d+)?$/.test(wanted) ? wanted : 'root';
   const first = (user: string): string => user.replace(/^(root|0)$/, '0').split(':')[0] ?? '';
@@ -66,16 +70,20 @@ const mountsOf = ({ volumes = [] }: ComposeService): ReadonlyMap<string, string>
   );
 
 /** Mounts that this program makes itself. They need no comparison here: adoption compares the data folders. */
-const OWN_PLACES =
+const MANAGED_MOUNT =
   /^\/opt\/starrocks\/(fe|be|cn)(\/(meta|log|plugins|spill|storage(-\d+)?|conf(\/(fe|be|cn)\.conf)?))?$|^\/etc\/hosts$/;
 
-function files({ mounts, conf, env }: HandMade, wanted: ReadonlyMap<string, string>, kind: 'fe' | 'be'): string[] {
+function lostMounts(
+  { mounts, conf, env }: HandMadeContainer,
+  wanted: ReadonlyMap<string, string>,
+  kind: 'fe' | 'be',
+): string[] {
   // Folders of data, logs and spilled data have keys of their own.
   const folders = (conf ?? '').match(/^\s*(storage_root_path|\w+_dir)\s*=.*$/gm)?.join('\n') ?? '';
   const named = [conf ?? '', ...Object.values(env)].join('\n');
   const lost = Object.entries(mounts).filter(
     ([target]) =>
-      !isOldScript(target, named) && !OWN_PLACES.test(target) && !wanted.has(target) && !folders.includes(target),
+      !isUnusedScript(target, named) && !MANAGED_MOUNT.test(target) && !wanted.has(target) && !folders.includes(target),
   );
   return lost.map(([target, source]) => {
     const name = target.replace(`/opt/starrocks/${kind}/conf/`, '');
@@ -84,7 +92,7 @@ function files({ mounts, conf, env }: HandMade, wanted: ReadonlyMap<string, stri
 }
 
 /** Compares `name:address` with the `address name` that the compiled command hands to its script. */
-function names(given: readonly string[], command: readonly string[]): string[] {
+function lostHostNames(given: readonly string[], command: readonly string[]): string[] {
   const wanted = new Set(command);
   const lost = given.filter(entry => {
     const [name = '', ...address] = entry.split(/[:=]/);
@@ -98,24 +106,24 @@ function serviceOf(name: string, compose: string): ComposeService {
   return file?.services?.[name] ?? {};
 }
 
-const SPILL = '/opt/starrocks/be/spill';
+const SPILL_PATH = '/opt/starrocks/be/spill';
 
 /**
  * Reports the spill folder of a hand-made BE, if it is on the machine and the new container would not use it. A spill
  * folder inside the container does not matter.
  * @param folder what the conf file of the running BE names
  */
-export function otherSpillFolder(hand: HandMade, compose: string, folder: string): string[] {
+export function spillFolderDifference(hand: HandMadeContainer, compose: string, folder: string): string[] {
   const at = Object.keys(hand.mounts).find(mount => folder === mount || folder.startsWith(`${mount}/`));
   if (at === undefined) return [];
   const is = `${hand.mounts[at]}${folder.slice(at.length)}`;
-  return mountsOf(serviceOf(hand.service, compose)).get(SPILL) === is
+  return mountsOf(serviceOf(hand.service, compose)).get(SPILL_PATH) === is
     ? []
     : [`it spills to ${is}; keep that with \`folders.be_spill\``];
 }
 
-function environment(
-  { env, env_of_image }: HandMade,
+function environmentDifferences(
+  { env, env_of_image }: HandMadeContainer,
   service: ComposeService,
   { kind, secrets }: { readonly kind: 'fe' | 'be'; readonly secrets: readonly string[] },
 ): string[] {
@@ -129,9 +137,9 @@ function environment(
   const names = [...new Set([...Object.keys(env), ...wanted.keys()])].filter(
     // The new container gets those of the image too.
     name =>
-      !isReserved(name) &&
+      !isReservedEnvName(name) &&
       !secrets.includes(name) &&
-      (wanted.has(name) || !isOfOthers(name)) &&
+      (wanted.has(name) || !isAppEnvVariable(name)) &&
       env[name] !== wanted.get(name) &&
       (wanted.has(name) || !env_of_image.includes(name)),
   );
@@ -145,5 +153,5 @@ function environment(
 
 type Limit = number | string | undefined;
 
-const limit = (name: string, key: string, is: Limit, wanted: Limit): string[] =>
+const limitDifference = (name: string, key: string, is: Limit, wanted: Limit): string[] =>
   is === wanted ? [] : [`its ${name} (\`${key}\`) is ${is ?? 'unset'} instead of ${wanted ?? 'unset'}`];

@@ -1,11 +1,11 @@
-import { isIpv6, isName, shortIpv6 } from '#compiler/contract/address.ts';
+import { isIpv6, isNameAddress, shortIpv6 } from '#compiler/contract/address.ts';
 import { RESTART_TUNING } from '#compiler/emit/conf.ts';
 import { bePortNames, defaultPort } from '#compiler/ports/names.ts';
 import { isFeDefault } from '#compiler/releases/fe-default.ts';
-import { liveDefault } from '#compiler/releases/live-settings.ts';
+import { settingDefault } from '#compiler/releases/live-settings.ts';
 
 /** The node whose setting is compared, and its cluster. */
-export interface Place {
+export interface SettingContext {
   readonly kind: 'fe' | 'be';
   readonly release: string;
   readonly address: string;
@@ -19,33 +19,33 @@ const BE_DEFAULTS: Readonly<Record<string, string>> = {
   mem_limit: '90%',
 };
 
-const TUNING = new Map<string, string>(Object.entries(RESTART_TUNING));
+const RESTART_SETTINGS = new Map<string, string>(Object.entries(RESTART_TUNING));
 
 /** Paths in a container say nothing without its mounts: the folders themselves are compared. */
-const FOLDERS = new Set(['meta_dir', 'storage_root_path']);
+const FOLDER_KEYS = new Set(['meta_dir', 'storage_root_path']);
 
 /**
  * Whether a node would run in the same way with either value. A missing value means StarRocks' default.
  * @param found value in the conf file of the hand-made container
  * @param wanted value in the compiled one
  */
-export function sameSetting(
+export function isEquivalentSetting(
   key: string,
   found: string | undefined,
   wanted: string | undefined,
-  { kind, release, address, backends }: Place,
+  { kind, release, address, backends }: SettingContext,
 ): boolean {
-  if (found === wanted || FOLDERS.has(key)) return true;
+  if (found === wanted || FOLDER_KEYS.has(key)) return true;
   // The deploy itself drops a BE after its drain, so StarRocks need not.
   if (key === 'drop_backend_after_decommission') return true;
   // If the user has not chosen a value, the node loses nothing when it takes ours at its next restart.
-  if (wanted !== undefined && wanted === TUNING.get(key))
-    return found === undefined || found === liveDefault(kind, key, release);
+  if (wanted !== undefined && wanted === RESTART_SETTINGS.get(key))
+    return found === undefined || found === settingDefault(kind, key, release);
   // A node that is registered by name uses the address of that name, whatever the networks are.
-  if (key === 'priority_networks' && isName(address)) return true;
+  if (key === 'priority_networks' && isNameAddress(address)) return true;
   // Without networks, a node takes an IPv4 address.
   if (key === 'priority_networks')
-    return found === undefined ? !isIpv6(address) : found.split(';').some(one => contains(one, address));
+    return found === undefined ? !isIpv6(address) : found.split(';').some(one => networkContains(one, address));
   // With fewer BEs than replicas, no table can be created, so the higher number has no use.
   if (key === 'default_replication_num' && Math.min(Number(found ?? 3), backends) === Number(wanted)) return true;
   if (found !== undefined && wanted !== undefined) return false;
@@ -64,7 +64,7 @@ function bitsOf(address: string): string {
 }
 
 /** Tells whether `10.0.0.0/24`, `fd00::/64` or a plain address contains an address. */
-function contains(network: string, address: string): boolean {
+function networkContains(network: string, address: string): boolean {
   const [base = '', length = '128'] = network.trim().split('/');
   if (!(Number(length) >= 0)) return false;
   const [wanted, found] = [bitsOf(base), bitsOf(address)];

@@ -1,9 +1,9 @@
 /** Finds the files and packages that the code in a repository uses, from its text and without running it. */
 import { dirname, join } from 'node:path/posix';
-import type { Files } from './release.ts';
-import type { Manifest } from './template.ts';
+import type { TextsByPath } from './release.ts';
+import type { PackageJson } from './template.ts';
 
-export interface Uses {
+export interface CodeDependencies {
   /** Files that the code imports, and that these import. */
   readonly files: ReadonlySet<string>;
   readonly package: (name: string) => boolean;
@@ -15,7 +15,7 @@ interface Lock {
 }
 
 /** Windows' editors put a byte order mark before the text. */
-export const jsonOf = (there: Files, path: string): Manifest =>
+export const parseJsonFile = (there: TextsByPath, path: string): PackageJson =>
   JSON.parse((there.get(path) ?? '{}').replace(/^\ufeff/, ''));
 
 const CODE = /\.[cm]?[jt]sx?$/;
@@ -26,9 +26,15 @@ const ENDINGS = ['', '.ts', '.js', '.mjs', '.cjs', '/index.ts', '/index.js'];
  * @param isOwn selects the files whose imports count
  * @param commands command lines, whose programs count too
  */
-export function usesOf(there: Files, isOwn: (path: string) => boolean, commands: readonly string[]): Uses {
-  const { packages } = jsonOf(there, 'package-lock.json') as Lock;
-  const { imports = {} } = jsonOf(there, 'package.json') as { readonly imports?: Readonly<Record<string, string>> };
+export function findCodeDependencies(
+  there: TextsByPath,
+  isOwn: (path: string) => boolean,
+  commands: readonly string[],
+): CodeDependencies {
+  const { packages } = parseJsonFile(there, 'package-lock.json') as Lock;
+  const { imports = {} } = parseJsonFile(there, 'package.json') as {
+    readonly imports?: Readonly<Record<string, string>>;
+  };
   const names = new Set(commands.flatMap(command => command.split(/[^\w@/.-]+/)));
   const files = new Set<string>();
   const own = [...there.keys()].filter(path => CODE.test(path) && !path.includes('/dist/') && isOwn(path));

@@ -6,13 +6,13 @@ import { createGunzip } from 'node:zlib';
 import { extract } from 'tar-stream';
 import { DeployError } from '../error.ts';
 import type { Env } from '../github/client.ts';
-import { downloadRelease, NoRelease } from '../github/release-assets.ts';
-import { nearestServer } from '../github/server.ts';
+import { downloadRelease, NoReleaseError } from '../github/release-assets.ts';
+import { defaultGitHubServer } from '../github/server.ts';
 import { runProgram } from '../run-program.ts';
-import { PROGRAM } from './program-files.ts';
+import { PROGRAM_PATH } from './program-files.ts';
 
 /** A release's program, on this machine. */
-export interface Fetched {
+export interface FetchedRelease {
   readonly program: string;
   /** One sentence that names the checksum or the commit of the release. */
   readonly checked: string;
@@ -25,25 +25,30 @@ export interface Fetched {
  * @param sha256 the digest that the tarball or file must have, or null
  * @throws NoRelease if there is none; DeployError E_RELEASE if it is not what it should be
  */
-export async function fetchRelease(source: string, folder: string, sha256: string | null, env: Env): Promise<Fetched> {
-  if (existsSync(source)) return statSync(source).isDirectory() ? inFolder(source) : local(source, folder, sha256);
+export async function fetchRelease(
+  source: string,
+  folder: string,
+  sha256: string | null,
+  env: Env,
+): Promise<FetchedRelease> {
+  if (existsSync(source)) return statSync(source).isDirectory() ? inFolder(source) : fromFile(source, folder, sha256);
   if (isGitUrl(source)) return clone(source, folder);
   const named = /^(?:([\w-]+(?:\.[\w-]+)+(?::\d+)?)\/)?([\w.-]+\/[\w.-]+)(?:@([\w.+-]+))?$/.exec(source);
-  if (named === null) throw new NoRelease(`${source} is no folder, file, git URL or GitHub release.`, HINT);
-  const [, host = nearestServer(env), repository = '', tag = null] = named;
+  if (named === null) throw new NoReleaseError(`${source} is no folder, file, git URL or GitHub release.`, HINT);
+  const [, host = defaultGitHubServer(env), repository = '', tag = null] = named;
   const { tarball, sums } = await downloadRelease({ host, repository, tag }, folder, env);
-  return local(tarball, folder, sha256 ?? digestIn(sums, basename(tarball)));
+  return fromFile(tarball, folder, sha256 ?? digestIn(sums, basename(tarball)));
 }
 
 const isGitUrl = (source: string): boolean => /^(git\+)?[a-z]+:\/\/|^[\w.-]+@[\w.-]+:|\.git(#.*)?$/.test(source);
 
-function inFolder(folder: string): Fetched {
-  const program = resolve(folder, PROGRAM);
-  if (!existsSync(program)) throw refused(`${folder} has no ${PROGRAM}`);
+function inFolder(folder: string): FetchedRelease {
+  const program = resolve(folder, PROGRAM_PATH);
+  if (!existsSync(program)) throw refused(`${folder} has no ${PROGRAM_PATH}`);
   return { program, checked: '' };
 }
 
-async function local(file: string, folder: string, sha256: string | null): Promise<Fetched> {
+async function fromFile(file: string, folder: string, sha256: string | null): Promise<FetchedRelease> {
   const digest = createHash('sha256').update(readFileSync(file)).digest('hex');
   const beside = join(dirname(file), 'SHA256SUMS');
   const wanted = sha256 ?? (existsSync(beside) ? digestIn(readFileSync(beside, 'utf8'), basename(file)) : null);
@@ -70,7 +75,7 @@ async function unpack(tarball: string, folder: string): Promise<string> {
     for await (const entry of entries) {
       const chunks: Buffer[] = [];
       for await (const chunk of entry) chunks.push(chunk as Buffer);
-      if (entry.header.name !== `package/${PROGRAM}`) continue;
+      if (entry.header.name !== `package/${PROGRAM_PATH}`) continue;
       writeFileSync(program, Buffer.concat(chunks));
       found = true;
     }
@@ -78,12 +83,12 @@ async function unpack(tarball: string, folder: string): Promise<string> {
   await Promise.all([pipeline(createReadStream(tarball), createGunzip(), entries), reading]).catch(error => {
     throw refused(`${basename(tarball)} cannot be unpacked: ${error instanceof Error ? error.message : error}`);
   });
-  if (!found) throw refused(`${basename(tarball)} does not hold ${PROGRAM}`);
+  if (!found) throw refused(`${basename(tarball)} does not hold ${PROGRAM_PATH}`);
   return program;
 }
 
 /** @param source a URL that may end in `#BRANCH-OR-TAG` */
-async function clone(source: string, folder: string): Promise<Fetched> {
+async function clone(source: string, folder: string): Promise<FetchedRelease> {
   const [url = '', branch] = source.replace(/^git\+/, '').split('#');
   const into = join(folder, 'clone');
   const words = [
@@ -96,7 +101,7 @@ async function clone(source: string, folder: string): Promise<Fetched> {
     into,
   ];
   const { exitCode, stderr } = await runProgram('git', words);
-  if (exitCode !== 0) throw new NoRelease(`${url} cannot be cloned: ${stderr.trim()}.`, HINT);
+  if (exitCode !== 0) throw new NoReleaseError(`${url} cannot be cloned: ${stderr.trim()}.`, HINT);
   const { stdout } = await runProgram('git', ['-C', into, 'rev-parse', 'HEAD']);
   return { ...inFolder(into), checked: `commit ${stdout.trim()}` };
 }

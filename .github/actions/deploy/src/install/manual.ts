@@ -41,10 +41,10 @@ import update from '../../docs/update.md';
 import upgrade from '../../docs/upgrade.md';
 import values from '../../docs/values.md';
 import index from '../../README.md';
-import type { Release } from './release.ts';
+import type { ProgramRelease } from './release.ts';
 
-export const INDEX = '.github/actions/deploy/README.md';
-export const DOCS = '.github/actions/deploy/docs';
+export const MANUAL_INDEX = '.github/actions/deploy/README.md';
+export const MANUAL_FOLDER = '.github/actions/deploy/docs';
 
 const PAGES: Readonly<Record<string, string>> = {
   'action.md': action,
@@ -91,9 +91,9 @@ const PAGES: Readonly<Record<string, string>> = {
 };
 
 /** Path in the repository → text. */
-export const MANUAL: Readonly<Record<string, string>> = Object.fromEntries([
-  [INDEX, index],
-  ...Object.entries(PAGES).map(([name, text]) => [`${DOCS}/${name}`, text]),
+export const MANUAL_PAGES: Readonly<Record<string, string>> = Object.fromEntries([
+  [MANUAL_INDEX, index],
+  ...Object.entries(PAGES).map(([name, text]) => [`${MANUAL_FOLDER}/${name}`, text]),
 ]);
 
 /** Releases 0.2.0 and 0.3.0 had these pages beside the index. */
@@ -103,7 +103,7 @@ const MOVED = ['cluster-yaml.md', 'github.md'];
  * Adds a pointer at the old path of each moved page that the repository's README links to. That README belongs to its
  * owner, so no update corrects its links.
  */
-export function withMovedPages(release: Release, readme: string): Release {
+export function withMovedPages(release: ProgramRelease, readme: string): ProgramRelease {
   const pointers = MOVED.map(
     name =>
       [

@@ -1,20 +1,20 @@
 /** The changes that `migrate` makes to the files of a repository that was made from the template. */
 import { dirname, join } from 'node:path/posix';
-import { jsonOf, usesOf } from './code-uses.ts';
+import { findCodeDependencies, parseJsonFile } from './code-uses.ts';
 import { NPM_SCRIPTS } from './own-files.ts';
-import { ownManifest, ownScripts, PACKAGES } from './own-manifest.ts';
-import { PROGRAM } from './program-files.ts';
-import type { Files } from './release.ts';
-import type { Template } from './template.ts';
+import { DEPENDENCY_KEYS, migratedManifest, ownerScripts } from './own-manifest.ts';
+import { PROGRAM_PATH } from './program-files.ts';
+import type { TextsByPath } from './release.ts';
+import type { TemplateFiles } from './template.ts';
 
 export interface Migration {
   /** The template's own files. */
   readonly remove: readonly string[];
-  readonly write: Files;
+  readonly write: TextsByPath;
   /** Files that the owner changed and that a file of the program replaces. They are kept as `.orig`. */
   readonly aside: readonly string[];
   /** Workflows that the owner changed, with the text of this release. */
-  readonly workflows: Files;
+  readonly workflows: TextsByPath;
   /** Other files that the owner added or changed in the template's folders. */
   readonly stay: readonly string[];
   /** Files and packages that `migrate` removes although the owner's workflows or scripts use them. */
@@ -23,24 +23,24 @@ export interface Migration {
 
 export interface MigrationInput {
   /** All files that git knows. */
-  readonly there: Files;
-  readonly template: Template;
+  readonly there: TextsByPath;
+  readonly template: TemplateFiles;
   /** Files for the owner: README.md, settings of editors, workflows. */
-  readonly wanted: Files;
+  readonly wanted: TextsByPath;
   /** Files of the program, which each release replaces. */
-  readonly action: Files;
+  readonly action: TextsByPath;
   /** Files of `wanted` that the owner has deleted. */
   readonly deleted: ReadonlySet<string>;
 }
 
 /** Plans a migration in which everything stays that a person has written or changed. */
 export function planMigration({ there, template, wanted, action, deleted }: MigrationInput): Migration {
-  const manifest = jsonOf(there, 'package.json');
-  const scripts = ownScripts(manifest, template.manifests, NPM_SCRIPTS);
-  const workflows = [...there].filter(([path, text]) => isWorkflow(path) && !template.isIts(path, text));
+  const manifest = parseJsonFile(there, 'package.json');
+  const scripts = ownerScripts(manifest, template.manifests, NPM_SCRIPTS);
+  const workflows = [...there].filter(([path, text]) => isWorkflow(path) && !template.isUnchanged(path, text));
   const commands = [...Object.values(scripts), ...workflows.flatMap(([, text]) => startedByNpx(text))];
-  const uses = usesOf(there, path => !template.hasPath(path), commands);
-  const next = ownManifest({
+  const uses = findCodeDependencies(there, path => !template.hasPath(path), commands);
+  const next = migratedManifest({
     there: manifest,
     released: template.manifests,
     commands: NPM_SCRIPTS,
@@ -56,7 +56,7 @@ export function planMigration({ there, template, wanted, action, deleted }: Migr
     if (old === text || path === 'package.json') continue;
     if (old === undefined) {
       if (!deleted.has(path)) write.set(path, text);
-    } else if (template.isIts(path, old)) write.set(path, text);
+    } else if (template.isUnchanged(path, old)) write.set(path, text);
     else if (isWorkflow(path)) changedWorkflows.set(path, text);
     else if (path === 'README.md') {
       const own = template.ownChapters(old);
@@ -66,20 +66,25 @@ export function planMigration({ there, template, wanted, action, deleted }: Migr
 
   const aside = [...action.keys()].filter(path => {
     const old = there.get(path);
-    return old !== undefined && !path.includes('/dist/') && old !== action.get(path) && !template.isIts(path, old);
+    return (
+      old !== undefined && !path.includes('/dist/') && old !== action.get(path) && !template.isUnchanged(path, old)
+    );
   });
   for (const [path, text] of action) write.set(path, text);
 
-  const keepsPackages = PACKAGES.some(key => key in (next ?? manifest));
+  const keepsPackages = DEPENDENCY_KEYS.some(key => key in (next ?? manifest));
   const remove = [...there].flatMap(([path, text]) => {
     const needed = uses.files.has(path) || (path === '.npmrc' && keepsPackages);
-    return !write.has(path) && !wanted.has(path) && !needed && template.isIts(path, text) ? [path] : [];
+    return !write.has(path) && !wanted.has(path) && !needed && template.isUnchanged(path, text) ? [path] : [];
   });
   const gone = new Set(remove);
   const folders = new Set(remove.map(path => dirname(path)).filter(folder => folder !== '.'));
   const stay = [...there.keys()].filter(
     path =>
-      !gone.has(path) && !write.has(path) && path !== PROGRAM && (template.hasPath(path) || folders.has(dirname(path))),
+      !gone.has(path) &&
+      !write.has(path) &&
+      path !== PROGRAM_PATH &&
+      (template.hasPath(path) || folders.has(dirname(path))),
   );
   const dropped = new Set(
     Object.keys((manifest['scripts'] as object | undefined) ?? {}).filter(

@@ -1,9 +1,9 @@
 /** The files of a new repository that belong to its owner: no later release changes them. */
 import { stringify } from 'yaml';
-import { markdown } from '#compiler/emit/escape.ts';
-import { DOCS, INDEX } from './manual.ts';
-import { PROGRAM, SCHEMA } from './program-files.ts';
-import type { Files } from './release.ts';
+import { escapeMarkdownText } from '#compiler/emit/escape.ts';
+import { MANUAL_FOLDER, MANUAL_INDEX } from './manual.ts';
+import { PROGRAM_PATH, SCHEMA_PATH } from './program-files.ts';
+import type { TextsByPath } from './release.ts';
 import scriptNames from './script-names.json' with { type: 'json' };
 
 export interface NewCluster {
@@ -21,7 +21,7 @@ export interface NewCluster {
 export const schemaComment = (schema: string): string =>
   `# yaml-language-server: $schema=./${schema}\n# $schema: ./${schema}\n`;
 
-export function clusterYaml({ name, hosts, version, ssh, deploy_dir }: NewCluster): string {
+export function newClusterYaml({ name, hosts, version, ssh, deploy_dir }: NewCluster): string {
   const [first] = hosts;
   const policy = hosts.length < 3 ? { default_replication_num: hosts.length } : {};
   const defaults = { ...(ssh && { ssh }), ...(deploy_dir && { deploy_dir }) };
@@ -30,7 +30,7 @@ export function clusterYaml({ name, hosts, version, ssh, deploy_dir }: NewCluste
     ...(Object.keys(defaults).length > 0 && { defaults }),
     hosts,
   });
-  return `${schemaComment(SCHEMA)}\n${text}`;
+  return `${schemaComment(SCHEMA_PATH)}\n${text}`;
 }
 
 /** Returns the `scripts` of a package.json that start the commands. @param program the shell words that start it */
@@ -40,28 +40,31 @@ export const commandScripts = (program: string, names: readonly string[]): Reado
 });
 
 /** The scripts in the repository of a cluster, which need no package. `npm run docs` writes their names. */
-export const NPM_SCRIPTS = commandScripts(`node ${PROGRAM}`, scriptNames);
+export const NPM_SCRIPTS = commandScripts(`node ${PROGRAM_PATH}`, scriptNames);
 
 const json = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`;
 
-export const ownFiles = (cluster: string): Files =>
+export const ownerFiles = (cluster: string): TextsByPath =>
   new Map([
     ['README.md', readme(cluster)],
     ['package.json', json({ private: true, engines: { node: '>=20.19' }, scripts: NPM_SCRIPTS })],
-    ['.gitattributes', `* text=auto eol=lf\n${PROGRAM} -diff linguist-generated=true\n`],
+    ['.gitattributes', `* text=auto eol=lf\n${PROGRAM_PATH} -diff linguist-generated=true\n`],
   ]);
 
 /** Settings of VS Code, for a person who works with it: the schema of cluster.yaml, and nobody edits `generated/`. */
-export const vsCodeFiles = (): Files =>
+export const vsCodeFiles = (): TextsByPath =>
   new Map([
     [
       '.vscode/settings.json',
-      json({ 'yaml.schemas': { [`./${SCHEMA}`]: 'cluster.yaml' }, 'files.readonlyInclude': { 'generated/**': true } }),
+      json({
+        'yaml.schemas': { [`./${SCHEMA_PATH}`]: 'cluster.yaml' },
+        'files.readonlyInclude': { 'generated/**': true },
+      }),
     ],
     ['.vscode/extensions.json', json({ recommendations: ['redhat.vscode-yaml', 'github.vscode-github-actions'] })],
   ]);
 
-const readme = (cluster: string): string => `# The StarRocks cluster ${markdown(cluster)}
+const readme = (cluster: string): string => `# The StarRocks cluster ${escapeMarkdownText(cluster)}
 
 \`cluster.yaml\` says which machines form this cluster. [\`generated/\`](generated/README.md) holds the files that they
 get, and shows who is who, all ports, and how to connect.
@@ -87,11 +90,11 @@ Or run \`npm run deploy\` in a terminal. The commands need Node 20.19 or newer, 
 
 ## Where to read on
 
-The [manual](${INDEX}) has a page for each topic. Begin with these:
+The [manual](${MANUAL_INDEX}) has a page for each topic. Begin with these:
 
-- [All commands](${DOCS}/commands.md)
-- [What can I write into \`cluster.yaml\`?](${DOCS}/cluster-yaml.md)
-- [How do I set up GitHub: environments, secrets, approvals?](${DOCS}/github.md)
-- [Troubleshooting](${DOCS}/troubleshooting.md) and [error codes](${DOCS}/codes.md)
-- [How do I get data back?](${DOCS}/restore.md)
+- [All commands](${MANUAL_FOLDER}/commands.md)
+- [What can I write into \`cluster.yaml\`?](${MANUAL_FOLDER}/cluster-yaml.md)
+- [How do I set up GitHub: environments, secrets, approvals?](${MANUAL_FOLDER}/github.md)
+- [Troubleshooting](${MANUAL_FOLDER}/troubleshooting.md) and [error codes](${MANUAL_FOLDER}/codes.md)
+- [How do I get data back?](${MANUAL_FOLDER}/restore.md)
 `;

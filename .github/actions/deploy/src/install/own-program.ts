@@ -2,18 +2,18 @@ import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { $ } from 'zx/core';
 import { DeployError } from '../error.ts';
-import { hostOf } from '../github/server.ts';
-import { licences } from './licences.ts';
+import { gitUrlHost } from '../github/server.ts';
+import { bundledLicences } from './licences.ts';
 import { withMovedPages } from './manual.ts';
-import { MANIFEST, withNewCommands } from './new-commands.ts';
-import { ORIGIN, PROGRAM, thisRelease } from './program-files.ts';
-import { readIfThere } from './read-if-there.ts';
-import type { Release } from './release.ts';
+import { PACKAGE_JSON, withMissingScripts } from './new-commands.ts';
+import { bundledRelease, ORIGIN_PATH, PROGRAM_PATH } from './program-files.ts';
+import { readBytesIfExists } from './read-if-there.ts';
+import type { ProgramRelease } from './release.ts';
 
 /** @throws DeployError E_NOT_BUILT */
-export function ownRelease(): Release {
-  const texts = licences();
-  if (texts !== null) return thisRelease(texts);
+export function runningRelease(): ProgramRelease {
+  const texts = bundledLicences();
+  if (texts !== null) return bundledRelease(texts);
   throw new DeployError({
     code: 'E_NOT_BUILT',
     message: 'This program runs from its sources, and only the built one can be copied into a repository.',
@@ -22,13 +22,13 @@ export function ownRelease(): Release {
 }
 
 /** Returns the files that an update writes into the repository in the working directory. @throws DeployError E_NOT_BUILT */
-export function releaseForUpdate(): Release {
-  const release = withMovedPages(ownRelease(), readIfThere('README.md')?.toString() ?? '');
-  return withNewCommands(release, readIfThere(MANIFEST)?.toString() ?? null);
+export function releaseForUpdate(): ProgramRelease {
+  const release = withMovedPages(runningRelease(), readBytesIfExists('README.md')?.toString() ?? '');
+  return withMissingScripts(release, readBytesIfExists(PACKAGE_JSON)?.toString() ?? null);
 }
 
 /** The file of the running program; npm starts a link to it. */
-export const ownProgram = (): string => realpathSync(process.argv[1] ?? '');
+export const runningProgramPath = (): string => realpathSync(process.argv[1] ?? '');
 
 const NAME = 'starrocks-ha';
 
@@ -37,11 +37,11 @@ const NAME = 'starrocks-ha';
  * package of a release names its repository. npm notes where it got any other package, and git where it cloned from.
  * @returns null for a single file
  */
-export async function ownOrigin(): Promise<string | null> {
-  const program = ownProgram();
-  if (!program.endsWith(PROGRAM)) return null;
-  const top = program.slice(0, -PROGRAM.length);
-  const copied = json(join(top, ORIGIN))['source'];
+export async function runningProgramOrigin(): Promise<string | null> {
+  const program = runningProgramPath();
+  if (!program.endsWith(PROGRAM_PATH)) return null;
+  const top = program.slice(0, -PROGRAM_PATH.length);
+  const copied = json(join(top, ORIGIN_PATH))['source'];
   if (typeof copied === 'string') return copied;
   const { name, repository } = json(join(top, 'package.json')) as Package;
   if (name !== NAME) return null;
@@ -49,7 +49,7 @@ export async function ownOrigin(): Promise<string | null> {
   const published = typeof repository === 'string' ? repository : repository?.url;
   if (published !== undefined) return releasesOf(published);
   const url = packages?.[`node_modules/${NAME}`]?.resolved ?? (await cloned(top));
-  return url === null ? null : sourceOf(url);
+  return url === null ? null : updateSourceOfUrl(url);
 }
 
 interface Package {
@@ -61,7 +61,8 @@ interface Lock {
   readonly packages?: Readonly<Record<string, { readonly resolved?: string }>>;
 }
 
-const json = (file: string): Readonly<Record<string, unknown>> => JSON.parse(readIfThere(file)?.toString() ?? '{}');
+const json = (file: string): Readonly<Record<string, unknown>> =>
+  JSON.parse(readBytesIfExists(file)?.toString() ?? '{}');
 
 /** A repository that was made from the template has another name, and no releases of this program. */
 async function cloned(top: string): Promise<string | null> {
@@ -74,14 +75,14 @@ async function cloned(top: string): Promise<string | null> {
 function releasesOf(url: string): string | null {
   const short = /^(?:github:)?([\w.-]+\/[\w.-]+)$/.exec(url)?.[1];
   if (short !== undefined) return `github.com/${short}`;
-  const host = hostOf(url);
+  const host = gitUrlHost(url);
   const path = /^(?:\w+(?:\+\w+)?:\/\/)?[^/:]+(?::\d+)?[/:]([\w.-]+\/[\w.-]+?)(?:\.git)?(?:[/#].*)?$/.exec(url)?.[1];
   return host === null || path === undefined ? null : `${host}/${path}`;
 }
 
 /** @param url as npm and git write it, such as `git+ssh://git@github.com/acme/starrocks-ha.git#COMMIT` */
-export function sourceOf(url: string): string | null {
-  if (hostOf(url) === 'github.com') return releasesOf(url);
+export function updateSourceOfUrl(url: string): string | null {
+  if (gitUrlHost(url) === 'github.com') return releasesOf(url);
   const plain = url.replace(/^git\+/, '').replace(/#.*$/, '');
   // A password in the URL must not get into the repository.
   return /\.git$|^(ssh|git|file):\/\//.test(plain) ? plain.replace(/^(https?:\/\/)[^/@]*@/, '$1') : null;

@@ -10,28 +10,28 @@ import updateWorkflow from '../../../../workflows/update.yml';
 import actionYml from '../../action.yml';
 import changelog from '../../CHANGELOG.md';
 import { VERSION } from '../version.ts';
-import { MANUAL } from './manual.ts';
-import type { Release } from './release.ts';
+import { MANUAL_PAGES } from './manual.ts';
+import type { ProgramRelease } from './release.ts';
 
 const ACTION = '.github/actions/deploy';
-export const PROGRAM = `${ACTION}/dist/index.cjs`;
+export const PROGRAM_PATH = `${ACTION}/dist/index.cjs`;
 /** Says where the program of a repository came from, so that `update` looks there again. */
-export const ORIGIN = `${ACTION}/release.json`;
-export const originText = (source: string): string => `${JSON.stringify({ source }, null, 2)}\n`;
-export const SCHEMA = `${ACTION}/cluster.schema.json`;
+export const ORIGIN_PATH = `${ACTION}/release.json`;
+export const originFileText = (source: string): string => `${JSON.stringify({ source }, null, 2)}\n`;
+export const SCHEMA_PATH = `${ACTION}/cluster.schema.json`;
 
 /**
  * The release that is running, without its program.
  * @param licences the licences of all that is part of the program
  */
-export const thisRelease = (licences: string): Release => ({
+export const bundledRelease = (licences: string): ProgramRelease => ({
   version: VERSION,
   changelog,
   action: {
     [`${ACTION}/action.yml`]: actionYml,
     [`${ACTION}/dist/licenses.txt`]: licences,
-    [SCHEMA]: `${JSON.stringify(schema, null, 2)}\n`,
-    ...MANUAL,
+    [SCHEMA_PATH]: `${JSON.stringify(schema, null, 2)}\n`,
+    ...MANUAL_PAGES,
   },
   workflows: {
     '.github/workflows/backup.yml': backupWorkflow,

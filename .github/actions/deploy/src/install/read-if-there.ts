@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 
-export function readIfThere(path: string): Buffer | null {
+export function readBytesIfExists(path: string): Buffer | null {
   try {
     return readFileSync(path);
   } catch (error) {

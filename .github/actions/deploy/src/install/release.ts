@@ -1,5 +1,5 @@
 /** The files of a release, without its program. `release-files` prints them as JSON, so each release can read the next. */
-export interface Release {
+export interface ProgramRelease {
   readonly version: string;
   readonly changelog: string;
   readonly action: Readonly<Record<string, string>>;
@@ -7,4 +7,4 @@ export interface Release {
 }
 
 /** Path in the repository → text. */
-export type Files = ReadonlyMap<string, string>;
+export type TextsByPath = ReadonlyMap<string, string>;

@@ -3,19 +3,19 @@
 import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { writeWhole } from '#compiler/command/write-whole.ts';
+import { writeFileAtomically } from '#compiler/command/write-whole.ts';
 import { DeployError } from '../error.ts';
 import type { Env } from '../github/client.ts';
-import { NoRelease, SAY_ONCE } from '../github/release-assets.ts';
+import { NoReleaseError, RELEASE_SOURCE_HINT } from '../github/release-assets.ts';
 import { runProgram } from '../run-program.ts';
-import { changesSince, isNewer } from './changelog.ts';
+import { changelogSince, isNewerProgramVersion } from './changelog.ts';
 import { fetchRelease } from './fetch-release.ts';
-import { ORIGIN, originText, PROGRAM, SCHEMA } from './program-files.ts';
-import { readIfThere } from './read-if-there.ts';
-import type { Release } from './release.ts';
+import { ORIGIN_PATH, originFileText, PROGRAM_PATH, SCHEMA_PATH } from './program-files.ts';
+import { readBytesIfExists } from './read-if-there.ts';
+import type { ProgramRelease } from './release.ts';
 import { planUpdate, type UpdatePlan } from './update-plan.ts';
 
-export interface Update {
+export interface PreparedUpdate {
   readonly from: string;
   readonly to: string;
   readonly source: string;
@@ -42,32 +42,32 @@ interface UpdateInput {
  * migration, the schema is beside the program, also where the owner's own changes have kept some of the sources.
  */
 export const isFromTemplate = (folder: string): boolean =>
-  existsSync(join(folder, 'compiler/compile.ts')) && !existsSync(join(folder, SCHEMA));
+  existsSync(join(folder, 'compiler/compile.ts')) && !existsSync(join(folder, SCHEMA_PATH));
 
 /**
  * Gets a release and plans the update, without changing the repository.
  * @returns null if the repository has this release already, or if no newer one was found without naming a source
  * @throws DeployError E_RELEASE, E_NO_PROGRAM, E_OLDER_RELEASE
  */
-export async function prepareUpdate(input: UpdateInput, env: Env): Promise<Update | null> {
+export async function prepareUpdate(input: UpdateInput, env: Env): Promise<PreparedUpdate | null> {
   const { folder, mayWriteWorkflows } = input;
-  const installed = join(folder, PROGRAM);
-  const there = readIfThere(installed);
+  const installed = join(folder, PROGRAM_PATH);
+  const there = readBytesIfExists(installed);
   if (there === null || isFromTemplate(folder)) throw noProgram(folder);
   const source = input.source || originOf(folder);
   const work = mkdtempSync(join(tmpdir(), 'starrocks-ha-update-'));
   const close = () => rmSync(work, { recursive: true, force: true });
   try {
     const { program, checked } = await fetchRelease(source, work, input.sha256, env);
-    const [old, next] = [await describe(installed, folder), await describe(program, folder)];
-    if (isNewer(old.version, next.version)) {
+    const [old, next] = [await readReleaseFiles(installed, folder), await readReleaseFiles(program, folder)];
+    if (isNewerProgramVersion(old.version, next.version)) {
       if (input.source !== '') throw olderRelease(old.version, next.version);
       close();
       return null;
     }
     const files = new Map(
       [...Object.keys(old.action), ...Object.keys(next.action), ...Object.keys(next.workflows)].flatMap(path => {
-        const text = readIfThere(join(folder, path));
+        const text = readBytesIfExists(join(folder, path));
         return text === null ? [] : [[path, text.toString()] as const];
       }),
     );
@@ -77,18 +77,18 @@ export async function prepareUpdate(input: UpdateInput, env: Env): Promise<Updat
       return null;
     }
     const apply = async () => {
-      for (const [path, text] of plan.write) writeWhole(join(folder, path), text);
+      for (const [path, text] of plan.write) writeFileAtomically(join(folder, path), text);
       for (const path of plan.remove) rmSync(join(folder, path));
-      writeWhole(join(folder, ORIGIN), originText(source));
+      writeFileAtomically(join(folder, ORIGIN_PATH), originFileText(source));
       copyFileSync(program, installed);
-      return compileWith(installed, folder);
+      return compileWithProgram(installed, folder);
     };
     return {
       from: old.version,
       to: next.version,
       source,
       checked,
-      notes: changesSince(next.changelog, old.version),
+      notes: changelogSince(next.changelog, old.version),
       plan,
       apply,
       close,
@@ -107,7 +107,7 @@ const run = (program: string, words: readonly string[], folder?: string) =>
   });
 
 /** @param folder the repository, for which the release may have a package.json with new commands */
-async function describe(program: string, folder: string): Promise<Release> {
+async function readReleaseFiles(program: string, folder: string): Promise<ProgramRelease> {
   const { exitCode, stdout } = await run(resolve(program), ['release-files'], folder);
   if (exitCode === 0) return JSON.parse(stdout);
   throw new DeployError({
@@ -118,13 +118,15 @@ async function describe(program: string, folder: string): Promise<Release> {
 }
 
 /** Runs `review` of the new release. @returns its output, and whether a deploy would be refused */
-export async function reviewWith(program: string): Promise<{ readonly said: string; readonly refused: boolean }> {
+export async function reviewWithProgram(
+  program: string,
+): Promise<{ readonly said: string; readonly refused: boolean }> {
   const { exitCode, stdout, stderr } = await run(program, ['review']);
   return { said: (stdout + stderr).trimEnd(), refused: exitCode === 1 };
 }
 
 /** Runs `compile` of the new release. @returns its output @throws DeployError E_CLUSTER_FILE */
-export async function compileWith(program: string, folder: string): Promise<string> {
+export async function compileWithProgram(program: string, folder: string): Promise<string> {
   const { exitCode, stdout, stderr } = await run(program, ['compile'], folder);
   if (exitCode === 0) return stdout;
   throw new DeployError({
@@ -137,13 +139,13 @@ export async function compileWith(program: string, folder: string): Promise<stri
 
 const UNKNOWN = 'This repository does not say where new releases come from.';
 /** For a repository whose program was copied by hand. */
-export const NO_ORIGIN = `${UNKNOWN} ${SAY_ONCE}`;
+export const NO_ORIGIN_HINT = `${UNKNOWN} ${RELEASE_SOURCE_HINT}`;
 
 function originOf(folder: string): string {
-  const text = readIfThere(join(folder, ORIGIN));
+  const text = readBytesIfExists(join(folder, ORIGIN_PATH));
   const { source } = text === null ? { source: '' } : JSON.parse(text.toString());
   if (typeof source === 'string' && source !== '') return source;
-  throw new NoRelease(UNKNOWN, `${SAY_ONCE} A folder, a tarball and a git URL work too.`);
+  throw new NoReleaseError(UNKNOWN, `${RELEASE_SOURCE_HINT} A folder, a tarball and a git URL work too.`);
 }
 
 const noProgram = (folder: string): DeployError =>

@@ -3,23 +3,23 @@ import { createHash } from 'node:crypto';
 import released from './released-files.json' with { type: 'json' };
 
 /** A package.json. */
-export type Manifest = Readonly<Record<string, unknown>>;
+export type PackageJson = Readonly<Record<string, unknown>>;
 
 /** The first commit of a repository, where GitHub itself copied the template and nobody could add anything. */
-export interface Copied {
+export interface TemplateCommit {
   /** Files that are still as they were then. */
   readonly unchanged: ReadonlySet<string>;
   readonly all: ReadonlySet<string>;
   readonly readme: string;
-  readonly manifest: Manifest;
+  readonly manifest: PackageJson;
 }
 
-export interface Template {
+export interface TemplateFiles {
   /** Is the file, byte for byte, that of a release? Line ends do not count, because git may change them. */
-  readonly isIts: (path: string, text: string) => boolean;
+  readonly isUnchanged: (path: string, text: string) => boolean;
   /** Did a release bring a file of that name, whatever it holds today? */
   readonly hasPath: (path: string) => boolean;
-  readonly manifests: readonly Manifest[];
+  readonly manifests: readonly PackageJson[];
   /** Returns the chapters of a README that its owner wrote or changed; null if none is the template's. */
   readonly ownChapters: (readme: string) => string | null;
 }
@@ -36,13 +36,13 @@ const digestOf = (text: string): string =>
 const chaptersOf = (readme: string): string[] => readme.replaceAll('\r\n', '\n').split(/^(?=## )/m);
 
 /** @param copied null where a person made the first commit */
-export function template(copied: Copied | null): Template {
+export function templateFiles(copied: TemplateCommit | null): TemplateFiles {
   const chapters = new Set([
     ...released.chapters,
     ...chaptersOf(copied?.readme ?? '').map(chapter => digestOf(chapter.trim())),
   ]);
   return {
-    isIts: (path, text) =>
+    isUnchanged: (path, text) =>
       !STAYS.test(path) &&
       (copied?.unchanged.has(path) === true || (FILES[path] ?? '').split(' ').includes(digestOf(text))),
     hasPath: path => !STAYS.test(path) && (path in FILES || copied?.all.has(path) === true),

@@ -1,9 +1,9 @@
 import { createTwoFilesPatch } from 'diff';
-import { MANIFEST } from './new-commands.ts';
-import type { Files, Release } from './release.ts';
+import { PACKAGE_JSON } from './new-commands.ts';
+import type { ProgramRelease, TextsByPath } from './release.ts';
 
 /** A workflow that its owner has changed, or that the run may not write. */
-export interface ByHand {
+export interface ManualWorkflowChange {
   readonly path: string;
   /** '' for a workflow that the old release did not have. */
   readonly from: string;
@@ -11,10 +11,10 @@ export interface ByHand {
 }
 
 export interface UpdatePlan {
-  readonly write: Files;
+  readonly write: TextsByPath;
   /** Files that only the old release had. */
   readonly remove: readonly string[];
-  readonly byHand: readonly ByHand[];
+  readonly byHand: readonly ManualWorkflowChange[];
 }
 
 /**
@@ -22,9 +22,14 @@ export interface UpdatePlan {
  * @param there the files of the repository
  * @param mayWriteWorkflows false for a workflow's token, which GitHub does not let write workflows
  */
-export function planUpdate(old: Release, next: Release, there: Files, mayWriteWorkflows: boolean): UpdatePlan {
+export function planUpdate(
+  old: ProgramRelease,
+  next: ProgramRelease,
+  there: TextsByPath,
+  mayWriteWorkflows: boolean,
+): UpdatePlan {
   const write = new Map(Object.entries(next.action).filter(([path, text]) => there.get(path) !== text));
-  const byHand: ByHand[] = [];
+  const byHand: ManualWorkflowChange[] = [];
   for (const [path, to] of Object.entries(next.workflows)) {
     const from = old.workflows[path] ?? '';
     if (from === to || there.get(path) === to) continue;
@@ -33,13 +38,13 @@ export function planUpdate(old: Release, next: Release, there: Files, mayWriteWo
     if (mayWriteWorkflows && (there.get(path) ?? '') === from) write.set(path, to);
     else byHand.push({ path, from, to });
   }
-  const ofProgram = Object.keys(old.action).filter(path => path !== MANIFEST);
+  const ofProgram = Object.keys(old.action).filter(path => path !== PACKAGE_JSON);
   const remove = ofProgram.filter(path => there.has(path) && !(path in next.action));
   return { write, remove, byHand };
 }
 
 /** Returns the lines that a person changes in a workflow. */
-export const workflowPatch = ({ path, from, to }: ByHand): string =>
+export const workflowPatch = ({ path, from, to }: ManualWorkflowChange): string =>
   createTwoFilesPatch(path, path, from, to, undefined, undefined, { context: 3 })
     .split('\n')
     .filter(line => !/^=+$/.test(line))

@@ -1,34 +1,36 @@
 import { bePortNames, defaultPort } from '#compiler/ports/names.ts';
-import { percentAlone, percentBesideFe } from '#compiler/rules/memory.ts';
-import type { BePorts, Instance, StorageFolder } from '#compiler/schema/written.ts';
+import { BE_MEMORY_PERCENT_ALONE, BE_MEMORY_PERCENT_BESIDE_FE } from '#compiler/rules/memory.ts';
+import type { WrittenBeInstance, WrittenBePorts, WrittenHost, WrittenStorageFolder } from '#compiler/schema/written.ts';
 import type { RunningNode } from '../machine/machine-seen.ts';
-import type { Settings, StorageDisk } from '../starrocks/cluster-seen.ts';
+import type { SettingValues, StorageDisk } from '../starrocks/cluster-seen.ts';
 import type { BackendRow } from '../world/world.ts';
-import { confLines } from './conf-lines.ts';
-import { confOf, type EntrySource, type HostEntry, onMachine } from './entry-source.ts';
-import { jvmOptions } from './jvm-options.ts';
+import { importedConf } from './conf-lines.ts';
+import { type HostEntrySource, pathOnMachine, runningConf } from './entry-source.ts';
+import { importedJvmOptions } from './jvm-options.ts';
 
 /** Where the compiler puts the data of the first BE, below `deploy_dir`. */
-const STORAGE = '/data/be/storage';
+const DEFAULT_STORAGE = '/data/be/storage';
 
 /**
  * Describes the BEs of a machine.
  * @param deployDir its `deploy_dir`
  */
-export function beEntry(source: EntrySource, deployDir: string): Partial<HostEntry> {
+export function beEntry(source: HostEntrySource, deployDir: string): Partial<WrittenHost> {
   const { machine, note } = source;
-  const all = machine.backends.toSorted((a, b) => a.heartbeat_port - b.heartbeat_port).map(row => found(row, source));
+  const all = machine.backends
+    .toSorted((a, b) => a.heartbeat_port - b.heartbeat_port)
+    .map(row => backendFacts(row, source));
   const [first] = all;
   if (first === undefined) return { be: 'none' };
-  const jvm = first.node === undefined ? null : jvmOptions(first.node, source.release);
+  const jvm = first.node === undefined ? null : importedJvmOptions(first.node, source.release);
   for (const left of jvm?.left_out ?? []) note(`JVM options of the BE on ${machine.address} ${left}`);
-  const instances = all.map(one => instance(one, source));
+  const instances = all.map(one => instanceEntry(one, source));
   const [own = {}] = instances;
   const further = jvm === null || jvm.options === '' ? {} : { be_java_options: jvm.options };
-  if (all.length > 1) return { be: { count: all.length, instances: instances.map(everyPort) }, ...further };
+  if (all.length > 1) return { be: { count: all.length, instances: instances.map(withExplicitPorts) }, ...further };
   const { storage, mem_limit, cpuset, memory_nodes, ports, be_conf } = own;
-  const usual = `${machine.frontend === null ? percentAlone : percentBesideFe}%`;
-  const isUsual = storage?.length === 1 && storage[0]?.path === `${deployDir}${STORAGE}`;
+  const usual = `${machine.frontend === null ? BE_MEMORY_PERCENT_ALONE : BE_MEMORY_PERCENT_BESIDE_FE}%`;
+  const isUsual = storage?.length === 1 && storage[0]?.path === `${deployDir}${DEFAULT_STORAGE}`;
   const be = {
     ...(storage === undefined || isUsual ? {} : { storage }),
     ...(mem_limit === undefined || mem_limit === usual ? {} : { mem_limit }),
@@ -43,18 +45,18 @@ export function beEntry(source: EntrySource, deployDir: string): Partial<HostEnt
   };
 }
 
-interface Found {
+interface BackendFacts {
   readonly row: BackendRow;
   readonly node: RunningNode | undefined;
   /** Settings that differ from StarRocks' defaults; null if they are not known. */
-  readonly settings: Settings | null;
+  readonly settings: SettingValues | null;
   /** Lines of its conf file; null if it could not be read. */
-  readonly lines: Settings | null;
+  readonly lines: SettingValues | null;
 }
 
-function found(row: BackendRow, { cluster, seen }: EntrySource): Found {
+function backendFacts(row: BackendRow, { cluster, seen }: HostEntrySource): BackendFacts {
   const node = seen?.nodes.find(one => one.kind === 'be' && heartbeatPort(one) === row.heartbeat_port);
-  const conf = confOf(node);
+  const conf = runningConf(node);
   const lines = conf === null ? null : Object.fromEntries(conf);
   // Only a running BE reports its settings.
   const told = cluster.be_settings.known && row.alive ? (cluster.be_settings.value[row.id] ?? {}) : null;
@@ -62,19 +64,19 @@ function found(row: BackendRow, { cluster, seen }: EntrySource): Found {
 }
 
 const heartbeatPort = (node: RunningNode): number =>
-  Number(confOf(node)?.get('heartbeat_service_port') ?? defaultPort('heartbeat_service_port'));
+  Number(runningConf(node)?.get('heartbeat_service_port') ?? defaultPort('heartbeat_service_port'));
 
-function instance(one: Found, source: EntrySource): Instance {
+function instanceEntry(one: BackendFacts, source: HostEntrySource): WrittenBeInstance {
   const { cluster, note } = source;
   const { row, settings } = one;
   const who = `the BE on ${row.host}`;
   if (settings === null) note(`the memory limit and the settings of ${who} are not known`);
   const disks = cluster.disks[row.id];
   if (disks?.known !== true) note(`the storage folders of ${who} are not known`);
-  const all = disks?.known === true ? inOrder(disks.value, one) : [];
-  const [first, ...more] = all.flatMap(disk => storage(disk, one, note));
-  const ports = portsOf(one, note);
-  const conf = confLines('be_conf', one.lines ?? settings ?? {});
+  const all = disks?.known === true ? inConfOrder(disks.value, one) : [];
+  const [first, ...more] = all.flatMap(disk => storageEntry(disk, one, note));
+  const ports = nonDefaultPorts(one, note);
+  const conf = importedConf('be_conf', one.lines ?? settings ?? {});
   return {
     ...(first === undefined ? {} : { storage: [first, ...more] }),
     ...(settings === null ? {} : { mem_limit: settings['mem_limit'] ?? '90%' }),
@@ -86,7 +88,7 @@ function instance(one: Found, source: EntrySource): Instance {
 }
 
 /** Reads `storage_root_path`: `/data1,medium:ssd;/data2.SSD`. The medium is the extension, unless it is named. */
-const writtenFolders = ({ lines, settings }: Found): { readonly path: string; readonly isSsd: boolean }[] =>
+const writtenFolders = ({ lines, settings }: BackendFacts): { readonly path: string; readonly isSsd: boolean }[] =>
   ((lines ?? settings)?.['storage_root_path'] ?? '').split(';').map(part => {
     const path = part.split(',')[0]?.trim().replace(/\/+$/, '') ?? '';
     const [, medium = ''] = /,\s*medium\s*:\s*(\w+)/i.exec(part) ?? /\.(\w+)$/.exec(path) ?? [];
@@ -94,20 +96,20 @@ const writtenFolders = ({ lines, settings }: Found): { readonly path: string; re
   });
 
 /** A deploy knows folders by their position, so they keep the one that they have in the conf file. */
-function inOrder(disks: readonly StorageDisk[], one: Found): StorageDisk[] {
+function inConfOrder(disks: readonly StorageDisk[], one: BackendFacts): StorageDisk[] {
   const written = writtenFolders(one).map(({ path }) => path);
   const position = ({ path }: StorageDisk): number => (written.includes(path) ? written.indexOf(path) : written.length);
   return disks.toSorted((a, b) => position(a) - position(b) || (a.path < b.path ? -1 : 1));
 }
 
-const ALL_PORTS: BePorts = Object.fromEntries(bePortNames.map(name => [name, defaultPort(name)]));
+const DEFAULT_PORTS: WrittenBePorts = Object.fromEntries(bePortNames.map(name => [name, defaultPort(name)]));
 
 /** The compiler would assign new ports to every BE after the first, so the entry names the ports in use. */
-const everyPort = (one: Instance, index: number): Instance =>
-  index === 0 ? one : { ...one, ports: { ...ALL_PORTS, ...one.ports } };
+const withExplicitPorts = (one: WrittenBeInstance, index: number): WrittenBeInstance =>
+  index === 0 ? one : { ...one, ports: { ...DEFAULT_PORTS, ...one.ports } };
 
 /** Returns the ports of a BE or compute node. Its row lacks the starlet_port, which its settings may have. */
-export const runningPorts = (row: BackendRow, starlet = `${defaultPort('starlet_port')}`): BePorts => ({
+export const runningPorts = (row: BackendRow, starlet = `${defaultPort('starlet_port')}`): WrittenBePorts => ({
   be_port: row.be_port,
   be_http_port: row.http_port,
   heartbeat_service_port: row.heartbeat_port,
@@ -116,14 +118,18 @@ export const runningPorts = (row: BackendRow, starlet = `${defaultPort('starlet_
 });
 
 /** Returns the ports that are not StarRocks' defaults. */
-function portsOf({ row, settings }: Found, note: EntrySource['note']): BePorts {
+function nonDefaultPorts({ row, settings }: BackendFacts, note: HostEntrySource['note']): WrittenBePorts {
   if (row.be_port < 0) note(`the BE on ${row.host} has never answered, so its ports are not known`);
   const ports = runningPorts(row, settings?.['starlet_port']);
   const other = bePortNames.filter(name => (ports[name] ?? 0) > 0 && ports[name] !== defaultPort(name));
   return Object.fromEntries(other.map(name => [name, ports[name]]));
 }
 
-function storage({ path, medium }: StorageDisk, one: Found, note: EntrySource['note']): StorageFolder[] {
+function storageEntry(
+  { path, medium }: StorageDisk,
+  one: BackendFacts,
+  note: HostEntrySource['note'],
+): WrittenStorageFolder[] {
   const { row, node } = one;
   if (node === undefined) {
     note(
@@ -131,7 +137,7 @@ function storage({ path, medium }: StorageDisk, one: Found, note: EntrySource['n
     );
     return [];
   }
-  const there = onMachine(path, node.container);
+  const there = pathOnMachine(path, node.container);
   if (there === null) {
     note(`the folder ${path} of the BE on ${row.host} lies inside its container, and is lost with it`);
     return [];

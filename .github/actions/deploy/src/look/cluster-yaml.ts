@@ -1,24 +1,24 @@
-import { isIpv6, isName } from '#compiler/contract/address.ts';
-import { capital } from '#compiler/diagnostics/capital.ts';
-import { type FoundCluster, type Written, writeClusterYaml } from '#compiler/import/write.ts';
+import { isIpv6, isNameAddress } from '#compiler/contract/address.ts';
+import { capitalize } from '#compiler/diagnostics/capital.ts';
+import { type FoundCluster, type ImportSuccess, writeClusterYaml } from '#compiler/import/write.ts';
 import { type FePortName, fePortNames } from '#compiler/ports/names.ts';
-import { releaseOf } from '#compiler/releases/order.ts';
-import { isAddress, kindOf } from '#compiler/rules/addresses.ts';
-import { isPlainText } from '#compiler/rules/value-characters.ts';
-import type { Defaults } from '#compiler/schema/written.ts';
+import { releaseWithoutBuild } from '#compiler/releases/order.ts';
+import { addressKind, isMachineAddress } from '#compiler/rules/addresses.ts';
+import { hasOnlySafeCharacters } from '#compiler/rules/value-characters.ts';
+import type { WrittenDefaults } from '#compiler/schema/written.ts';
 import { DeployError } from '../error.ts';
-import type { MachineSeen, MachinesSeen } from '../machine/machine-seen.ts';
-import { addressRange } from '../report/address-range.ts';
-import type { ClusterSeen } from '../starrocks/cluster-seen.ts';
-import { leaderRow, renameText } from '../world/row.ts';
+import type { InventoryByAddress, MachineInventory } from '../machine/machine-seen.ts';
+import { addressRangeText } from '../report/address-range.ts';
+import type { ClusterSurvey } from '../starrocks/cluster-seen.ts';
+import { leaderRow, renameHostSql } from '../world/row.ts';
 import type { FrontendRow } from '../world/world.ts';
-import { releasesOf } from './findings.ts';
-import { hostEntry } from './host-entry.ts';
-import { machinesOf } from './machine.ts';
-import { sharedData, withoutBes } from './shared-data.ts';
+import { hostsByRelease } from './findings.ts';
+import { importedHostEntry } from './host-entry.ts';
+import { membersByMachine } from './machine.ts';
+import { asSharedDataHost, sharedDataEntry } from './shared-data.ts';
 
 /** How the machines were reached. */
-export interface SshUsed {
+export interface SshUserAndPort {
   readonly user: string;
   readonly port: number;
 }
@@ -29,17 +29,21 @@ export interface SshUsed {
  * @param ssh null if only StarRocks was asked
  * @throws DeployError E_NOT_IMPORTED for a cluster that cluster.yaml cannot describe
  */
-export function clusterYaml(cluster: ClusterSeen, machines: MachinesSeen, ssh: SshUsed | null): Written {
-  refuseOthers(cluster);
+export function importRunningCluster(
+  cluster: ClusterSurvey,
+  machines: InventoryByAddress,
+  ssh: SshUserAndPort | null,
+): ImportSuccess {
+  refuseUnsupportedCluster(cluster);
   const notes = new Set<string>();
-  const note = (text: string) => notes.add(`${capital(text)}.`);
+  const note = (text: string) => notes.add(`${capitalize(text)}.`);
   const release = releaseOfLeader(cluster, note);
-  const entries = machinesOf(cluster).map(machine => {
+  const entries = membersByMachine(cluster).map(machine => {
     const seen = machines[machine.address];
-    return hostEntry({ machine, cluster, seen: seen?.known === true ? seen.value : null, release, note });
+    return importedHostEntry({ machine, cluster, seen: seen?.known === true ? seen.value : null, release, note });
   });
   noteUnseen(cluster, machines, note);
-  const storage = sharedData(cluster, note);
+  const storage = sharedDataEntry(cluster, note);
   const access = ssh === null ? {} : sshDefaults(ssh);
   const more = {
     shared_data: storage ?? undefined,
@@ -50,12 +54,12 @@ export function clusterYaml(cluster: ClusterSeen, machines: MachinesSeen, ssh: S
     title: `Imported from the cluster at ${cluster.asked}.`,
     version: release,
     hasPassword: cluster.user === 'root' && !cluster.open,
-    master_host: founder(cluster),
+    master_host: founderAddress(cluster),
     replicas: storage === null ? replicasOf(cluster) : undefined,
     fe_ports: portsOfFes(cluster),
     more,
     hosts: entries.map(entry => ({
-      entry: { ...(storage === null ? entry : withoutBes(entry)), ...access },
+      entry: { ...(storage === null ? entry : asSharedDataHost(entry)), ...access },
       origins: { fe: 'SHOW FRONTENDS', be: 'SHOW BACKENDS', cn: 'SHOW COMPUTE NODES' },
     })),
     notes: [...notes],
@@ -69,9 +73,9 @@ export function clusterYaml(cluster: ClusterSeen, machines: MachinesSeen, ssh: S
   });
 }
 
-type Note = (text: string) => void;
+type AddNote = (text: string) => void;
 
-function refuseOthers({ frontends, backends, volume }: ClusterSeen): void {
+function refuseUnsupportedCluster({ frontends, backends, volume }: ClusterSurvey): void {
   const refuse: Refuse = (message, hint) => {
     throw new DeployError({ code: 'E_NOT_IMPORTED', message, hint });
   };
@@ -89,27 +93,30 @@ function refuseOthers({ frontends, backends, volume }: ClusterSeen): void {
       'This cluster keeps its data on object storage and has BEs, for which cluster.yaml has no place there.',
       'Replace its BEs by compute nodes first. `look` works all the same.',
     );
-  refuseMixed({ frontends, backends }, refuse);
+  refuseMixedAddresses({ frontends, backends }, refuse);
 }
 
 type Refuse = (message: string, hint: string) => never;
 
 /** The FEs decide between names and addresses: an FE must be registered anew to switch, a BE switches while it runs. */
-function refuseMixed({ frontends, backends }: Pick<ClusterSeen, 'frontends' | 'backends'>, refuse: Refuse): void {
+function refuseMixedAddresses(
+  { frontends, backends }: Pick<ClusterSurvey, 'frontends' | 'backends'>,
+  refuse: Refuse,
+): void {
   const hosts = [...new Set([...frontends, ...backends].map(({ host }) => host))];
-  const strange = hosts.filter(host => !isAddress(host));
+  const strange = hosts.filter(host => !isMachineAddress(host));
   if (strange.length > 0)
     refuse(
       `Nodes are registered as ${strange.slice(0, 3).join(', ')}, and cluster.yaml takes only addresses and names at which other machines reach a node.`,
       'Keep deploying it as before. `look` works all the same.',
     );
-  if (hosts.some(isIpv6) && hosts.some(host => kindOf(host) === 'ipv4'))
+  if (hosts.some(isIpv6) && hosts.some(host => addressKind(host) === 'ipv4'))
     refuse(
       'Some nodes are registered under IPv4 addresses and some under IPv6 addresses, and cluster.yaml takes one of the two.',
       'Keep deploying it as before. `look` works all the same.',
     );
-  const byName = isName(frontends[0]?.host ?? '');
-  const others = hosts.filter(host => isName(host) !== byName);
+  const byName = isNameAddress(frontends[0]?.host ?? '');
+  const others = hosts.filter(host => isNameAddress(host) !== byName);
   const [first] = others;
   if (first === undefined) return;
   const [is, wanted] = byName ? ['addresses', 'NAME'] : ['host names', 'ADDRESS'];
@@ -118,33 +125,34 @@ function refuseMixed({ frontends, backends }: Pick<ClusterSeen, 'frontends' | 'b
     `Some nodes are registered under ${is} (${others.slice(0, 3).join(', ')}), and the others are not. Which of the two a new node gets depends on the FE that leads.`,
     isOfFe
       ? 'Register these FEs as the others, one after the other: stop it, drop it, add it, and start it with an empty metadata folder. `look` works all the same.'
-      : `Register them as the others: \`${renameText('BACKEND', first, wanted)}\`. A BE keeps its data and does not restart. \`look\` works all the same.`,
+      : `Register them as the others: \`${renameHostSql('BACKEND', first, wanted)}\`. A BE keeps its data and does not restart. \`look\` works all the same.`,
   );
 }
 
-function releaseOfLeader(cluster: ClusterSeen, note: Note): string {
+function releaseOfLeader(cluster: ClusterSurvey, note: AddNote): string {
   const { frontends } = cluster;
   const leader = leaderRow(frontends) ?? frontends[0];
-  const release = releaseOf(leader?.version ?? '');
-  const others = [...releasesOf(cluster)].filter(([one]) => one !== release);
-  for (const [one, hosts] of others) note(`the nodes on ${addressRange(hosts)} run ${one}: finish the upgrade first`);
+  const release = releaseWithoutBuild(leader?.version ?? '');
+  const others = [...hostsByRelease(cluster)].filter(([one]) => one !== release);
+  for (const [one, hosts] of others)
+    note(`the nodes on ${addressRangeText(hosts)} run ${one}: finish the upgrade first`);
   return release;
 }
 
 /** An FE's name ends with the time when it was added. The oldest voting FE is the founder, or takes its place. */
-function founder({ frontends }: ClusterSeen): string {
+function founderAddress({ frontends }: ClusterSurvey): string {
   const founded = ({ name }: FrontendRow): number => Number(/_(\d+)$/.exec(name)?.[1] ?? Number.POSITIVE_INFINITY);
   const voters = frontends.filter(({ role }) => role !== 'OBSERVER');
   return voters.toSorted((a, b) => founded(a) - founded(b))[0]?.host ?? '';
 }
 
-function replicasOf({ fe_settings }: ClusterSeen): number | undefined {
+function replicasOf({ fe_settings }: ClusterSurvey): number | undefined {
   const [told] = Object.values(fe_settings).flatMap(one => (one.known ? [one.value['default_replication_num']] : []));
   return told === undefined ? undefined : Number(told);
 }
 
 /** All FEs share their ports. */
-function portsOfFes({ frontends }: ClusterSeen): FoundCluster['fe_ports'] {
+function portsOfFes({ frontends }: ClusterSurvey): FoundCluster['fe_ports'] {
   const row = leaderRow(frontends) ?? frontends[0];
   const is: Readonly<Record<FePortName, number>> = {
     http_port: Number(row?.raw['HttpPort']),
@@ -155,18 +163,18 @@ function portsOfFes({ frontends }: ClusterSeen): FoundCluster['fe_ports'] {
   return Object.fromEntries(fePortNames.filter(name => is[name] > 0).map(name => [name, is[name]]));
 }
 
-const sshDefaults = ({ user, port }: SshUsed): Pick<Defaults, 'ssh'> => {
+const sshDefaults = ({ user, port }: SshUserAndPort): Pick<WrittenDefaults, 'ssh'> => {
   const ssh = { ...(user === 'root' ? {} : { user, sudo: true }), ...(port === 22 ? {} : { port }) };
   return Object.keys(ssh).length === 0 ? {} : { ssh };
 };
 
-const reached = (machines: MachinesSeen): MachineSeen[] =>
+const reachedMachines = (machines: InventoryByAddress): MachineInventory[] =>
   Object.values(machines).flatMap(one => (one.known ? [one.value] : []));
 
 /** Names images that are not StarRocks' own. */
-function imagesOf(machines: MachinesSeen, release: string, note: Note): { images?: Record<string, string> } {
+function imagesOf(machines: InventoryByAddress, release: string, note: AddNote): { images?: Record<string, string> } {
   const found = (['fe', 'be'] as const).flatMap(kind => {
-    const nodes = reached(machines).flatMap(({ nodes: all }) => all.filter(node => node.kind === kind));
+    const nodes = reachedMachines(machines).flatMap(({ nodes: all }) => all.filter(node => node.kind === kind));
     const [image, ...others] = new Set(nodes.flatMap(({ container }) => container?.image ?? []));
     if (others.length > 0) note(`the ${kind.toUpperCase()}s run several images: ${[image, ...others].join(', ')}`);
     if (image === undefined || image === `starrocks/${kind}-ubuntu:${release}`) return [];
@@ -180,13 +188,13 @@ function imagesOf(machines: MachinesSeen, release: string, note: Note): { images
 }
 
 function variablesOf(
-  { variables }: ClusterSeen,
-  note: Note,
+  { variables }: ClusterSurvey,
+  note: AddNote,
 ): { variables?: Record<string, string | number | boolean> } {
   if (variables?.known === false)
     note(`the global variables are not known (${variables.reason}), and stay as they are`);
   const lines = Object.entries(variables?.known === true ? variables.value : {}).flatMap(([name, value]) => {
-    if (!isPlainText(value)) {
+    if (!hasOnlySafeCharacters(value)) {
       note(`the global variable ${name} has characters that cluster.yaml does not take, and stays as it is`);
       return [];
     }
@@ -195,12 +203,12 @@ function variablesOf(
   return lines.length === 0 ? {} : { variables: Object.fromEntries(lines) };
 }
 
-function noteUnseen({ fe_settings, be_settings }: ClusterSeen, machines: MachinesSeen, note: Note): void {
+function noteUnseen({ fe_settings, be_settings }: ClusterSurvey, machines: InventoryByAddress, note: AddNote): void {
   const blind = Object.entries(fe_settings).flatMap(([host, one]) => (one.known ? [] : [host]));
-  if (blind.length > 0) note(`the settings of the FEs on ${addressRange(blind)} are not known: check fe_conf`);
+  if (blind.length > 0) note(`the settings of the FEs on ${addressRangeText(blind)} are not known: check fe_conf`);
   if (!be_settings.known)
     note('the BEs did not tell their settings: be_conf has what their conf files say, if they were seen');
-  if (reached(machines).length === 0) {
+  if (reachedMachines(machines).length === 0) {
     const why = Object.values(machines).find(one => !one.known);
     note(
       `nobody looked at the machines over SSH${why?.known === false ? ` (${why.reason})` : ''}: heaps, JVM options, data folders and environment variables are missing`,
@@ -211,7 +219,7 @@ function noteUnseen({ fe_settings, be_settings }: ClusterSeen, machines: Machine
     );
     if (silent.length > 0)
       note(
-        `nobody could see StarRocks on ${addressRange(silent)}: heap, JVM options, data folders and environment are missing there`,
+        `nobody could see StarRocks on ${addressRangeText(silent)}: heap, JVM options, data folders and environment are missing there`,
       );
   }
 }

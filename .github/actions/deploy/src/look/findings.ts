@@ -1,16 +1,16 @@
-import { plural, someNames } from '#compiler/diagnostics/counted.ts';
-import { isAtLeast, releaseOf } from '#compiler/releases/order.ts';
-import { UNUSABLE } from '#compiler/releases/release-table.ts';
-import { addressRange } from '../report/address-range.ts';
-import type { ClusterSeen, Settings, StorageDisk } from '../starrocks/cluster-seen.ts';
-import { OWN_DATABASE } from '../starrocks/replicas.ts';
-import { bytes } from '../world/gates.ts';
-import { placeOf } from '../world/row.ts';
-import { type Members, stateOf } from './machine.ts';
-import { differingSettings, type SettingDiffers, worded } from './settings-differ.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/counted.ts';
+import { isAtLeast, releaseWithoutBuild } from '#compiler/releases/order.ts';
+import { UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
+import { addressRangeText } from '../report/address-range.ts';
+import type { ClusterSurvey, SettingValues, StorageDisk } from '../starrocks/cluster-seen.ts';
+import { STATISTICS_DATABASE } from '../starrocks/replicas.ts';
+import { parseShownBytes } from '../world/gates.ts';
+import { rowEndpoint } from '../world/row.ts';
+import { type ClusterMembers, memberState } from './machine.ts';
+import { type DifferingSetting, differingSettings, differingSettingText } from './settings-differ.ts';
 
 /** A fault or a risk that `look` has found. */
-export interface Finding {
+export interface LookFinding {
   /** `bad`: something does not work now. */
   readonly level: 'bad' | 'warning';
   /** Never changes, for programs. */
@@ -20,44 +20,49 @@ export interface Finding {
   readonly todo: string;
 }
 
-export const bad = (code: string, text: string, todo = ''): Finding => ({ level: 'bad', code, text, todo });
-export const warning = (code: string, text: string, todo = ''): Finding => ({ level: 'warning', code, text, todo });
+export const badFinding = (code: string, text: string, todo = ''): LookFinding => ({ level: 'bad', code, text, todo });
+export const warningFinding = (code: string, text: string, todo = ''): LookFinding => ({
+  level: 'warning',
+  code,
+  text,
+  todo,
+});
 
-export const worstFirst = (all: readonly Finding[]): Finding[] => [
+export const worstFirst = (all: readonly LookFinding[]): LookFinding[] => [
   ...all.filter(({ level }) => level === 'bad'),
   ...all.filter(({ level }) => level === 'warning'),
 ];
 
 /** Returns the faults and risks that StarRocks' own answers show. */
-export const findings = (seen: ClusterSeen & Members): Finding[] =>
+export const clusterFindings = (seen: ClusterSurvey & ClusterMembers): LookFinding[] =>
   worstFirst([
-    ...dead(seen),
-    ...quorum(seen),
-    ...tablets(seen),
-    ...disks(seen),
-    ...replicas(seen),
-    ...releases(seen),
-    ...settings(seen),
-    ...login(seen),
+    ...nodeFindings(seen),
+    ...quorumFindings(seen),
+    ...tabletFindings(seen),
+    ...diskFindings(seen),
+    ...replicaFindings(seen),
+    ...releaseFindings(seen),
+    ...settingFindings(seen),
+    ...loginFindings(seen),
   ]);
 
-function dead(seen: Members): Finding[] {
+function nodeFindings(seen: ClusterMembers): LookFinding[] {
   const { led, frontends, backends, compute_nodes } = seen;
   const leaderless = led
     ? []
     : [
-        bad(
+        badFinding(
           'no-leader',
           'No FE leads, so nothing can be loaded or changed. The asked FE told what it remembers.',
           'Start the FEs that are down: more than half of the voting ones must run.',
         ),
       ];
   const nodes = [
-    ...frontends.map(row => ({ ...row, state: stateOf(row, seen), kind: 'FE', code: 'fe-down' })),
-    ...backends.map(row => ({ ...row, state: stateOf(row, seen), kind: 'BE', code: 'be-down' })),
+    ...frontends.map(row => ({ ...row, state: memberState(row, seen), kind: 'FE', code: 'fe-down' })),
+    ...backends.map(row => ({ ...row, state: memberState(row, seen), kind: 'BE', code: 'be-down' })),
     ...compute_nodes.map(row => ({
       ...row,
-      state: stateOf(row, seen),
+      state: memberState(row, seen),
       kind: 'CN',
       code: 'cn-down',
       last_heartbeat: null,
@@ -68,74 +73,78 @@ function dead(seen: Members): Finding[] {
     ...nodes
       .filter(({ alive }) => !alive)
       .map(({ state, kind, code, host, last_heartbeat, err_msg }) => {
-        if (state === 'unknown') return bad(code, `The ${kind} on ${host} does not answer.`);
+        if (state === 'unknown') return badFinding(code, `The ${kind} on ${host} does not answer.`);
         const since = last_heartbeat === null ? '' : `, last seen ${last_heartbeat} UTC`;
         // An FE's message is of no use: 3.3 says `Cannot invoke "String.length()" because "s" is null`.
         const why = kind === 'FE' || err_msg === '' ? '' : `: ${err_msg.trim().replace(/\.+$/, '')}`;
-        return bad(code, `The ${kind} on ${host} is down${since}${why}.`);
+        return badFinding(code, `The ${kind} on ${host} is down${since}${why}.`);
       }),
     ...backends
       .filter(({ system_decommissioned }) => system_decommissioned)
       .map(({ host, tablet_num }) =>
-        warning('draining', `The BE on ${host} is being decommissioned: ${plural(tablet_num, 'tablet')} left.`),
+        warningFinding('draining', `The BE on ${host} is being decommissioned: ${plural(tablet_num, 'tablet')} left.`),
       ),
   ];
 }
 
-function quorum({ frontends }: ClusterSeen): Finding[] {
+function quorumFindings({ frontends }: ClusterSurvey): LookFinding[] {
   const voters = frontends.filter(({ role }) => role !== 'OBSERVER').length;
   if (voters >= 3 && voters % 2 === 1) return [];
   const text =
     voters < 3
       ? `The cluster has ${plural(voters, 'voting FE')}, so it stops when one fails.`
       : `${voters} voting FEs bear no more failures than ${voters - 1}.`;
-  return [warning('fe-count', text, 'Run three or five follower FEs: add one, or make one an observer.')];
+  return [warningFinding('fe-count', text, 'Run three or five follower FEs: add one, or make one an observer.')];
 }
 
-function tablets({ tablets: seen }: ClusterSeen): Finding[] {
+function tabletFindings({ tablets: seen }: ClusterSurvey): LookFinding[] {
   if (!seen.known || seen.value.unhealthy === 0) return [];
   const { unhealthy, total, own_unhealthy } = seen.value;
   const count = `${unhealthy} of ${plural(total, 'tablet')} ${unhealthy === 1 ? 'is' : 'are'} unhealthy`;
   const todo = "Stop no BE until SHOW PROC '/statistic' says UnhealthyTabletNum 0.";
   return [
     own_unhealthy === unhealthy
-      ? warning('tablets-unhealthy', `${count}, only in StarRocks' own database ${OWN_DATABASE}.`, todo)
-      : bad('tablets-unhealthy', `${count}: a replica is missing, lags behind, or is to move.`, todo),
+      ? warningFinding('tablets-unhealthy', `${count}, only in StarRocks' own database ${STATISTICS_DATABASE}.`, todo)
+      : badFinding('tablets-unhealthy', `${count}: a replica is missing, lags behind, or is to move.`, todo),
   ];
 }
 
 /** The limits from which StarRocks refuses loads; a disk must reach both. */
-function isBlocked({ used_percent, free }: StorageDisk, fe: Settings): boolean {
+function refusesLoads({ used_percent, free }: StorageDisk, fe: SettingValues): boolean {
   const percent = Number(fe['storage_usage_hard_limit_percent'] ?? 95);
   const reserve = Number(fe['storage_usage_hard_limit_reserve_bytes'] ?? 100 * 1024 ** 3);
-  return used_percent >= percent && (bytes(free) ?? Number.POSITIVE_INFINITY) <= reserve;
+  return used_percent >= percent && (parseShownBytes(free) ?? Number.POSITIVE_INFINITY) <= reserve;
 }
 
-function disks({ backends, disks: seen, fe_settings }: ClusterSeen): Finding[] {
+function diskFindings({ backends, disks: seen, fe_settings }: ClusterSurvey): LookFinding[] {
   const fe = Object.values(fe_settings).find(one => one.known);
   const settings = fe?.known === true ? fe.value : {};
-  return backends.flatMap(({ id, host, version }): Finding[] => {
+  return backends.flatMap(({ id, host, version }): LookFinding[] => {
     const answer = seen[id];
     if (answer?.known !== true) return [];
     // From 4.0 on, the cache of external tables fills a disk up to nine tenths, and makes room for tablets.
-    const fills = isAtLeast(releaseOf(version ?? ''), '4.0.0') ? 90 : 80;
-    return answer.value.flatMap((disk): Finding[] => {
+    const fills = isAtLeast(releaseWithoutBuild(version ?? ''), '4.0.0') ? 90 : 80;
+    return answer.value.flatMap((disk): LookFinding[] => {
       const name = `${disk.path} of the BE on ${host}`;
       if (disk.state !== 'ONLINE')
         return [
-          bad('disk-broken', `The disk ${name} is ${disk.state}.`, 'Look for I/O errors in be.WARNING and dmesg.'),
+          badFinding(
+            'disk-broken',
+            `The disk ${name} is ${disk.state}.`,
+            'Look for I/O errors in be.WARNING and dmesg.',
+          ),
         ];
       const full = `The disk ${name} is ${Math.floor(disk.used_percent)} % full, with ${disk.free} free`;
-      if (isBlocked(disk, settings))
-        return [bad('disk-full', `${full}: StarRocks refuses loads.`, 'Delete data, or add disks and BEs.')];
-      return disk.used_percent >= fills ? [warning('disk-filling', `${full}.`)] : [];
+      if (refusesLoads(disk, settings))
+        return [badFinding('disk-full', `${full}: StarRocks refuses loads.`, 'Delete data, or add disks and BEs.')];
+      return disk.used_percent >= fills ? [warningFinding('disk-filling', `${full}.`)] : [];
     });
   });
 }
 
-const list = (names: readonly string[]): string => someNames(names, 5);
+const tableNames = (names: readonly string[]): string => abbreviateList(names, 5);
 
-function replicas({ thin_tables, backends }: ClusterSeen): Finding[] {
+function replicaFindings({ thin_tables, backends }: ClusterSurvey): LookFinding[] {
   if (!thin_tables.known) return [];
   const { one_replica: one, two_replicas: two, cut } = thin_tables.value;
   const count = (tables: readonly string[]) => `${cut ? 'More than ' : ''}${plural(tables.length, 'table')}`;
@@ -145,9 +154,9 @@ function replicas({ thin_tables, backends }: ClusterSeen): Finding[] {
     ...(one.length === 0
       ? []
       : [
-          warning(
+          warningFinding(
             'one-replica',
-            `${count(one)} with one replica: ${list(one)}. A lost disk takes ${one.length === 1 ? 'its' : 'their'} data along.`,
+            `${count(one)} with one replica: ${tableNames(one)}. A lost disk takes ${one.length === 1 ? 'its' : 'their'} data along.`,
             more ||
               'ALTER TABLE … MODIFY PARTITION (*) SET ("replication_num" = "3") copies the data; "default.replication_num" is for new partitions.',
           ),
@@ -155,51 +164,57 @@ function replicas({ thin_tables, backends }: ClusterSeen): Finding[] {
     ...(two.length === 0
       ? []
       : [
-          warning(
+          warningFinding(
             'two-replicas',
-            `${count(two)} with two replicas: ${list(two)}. While one BE is down, loads into them can fail.`,
+            `${count(two)} with two replicas: ${tableNames(two)}. While one BE is down, loads into them can fail.`,
             more,
           ),
         ]),
   ];
 }
 
-type Nodes = Pick<ClusterSeen, 'frontends' | 'backends' | 'compute_nodes'>;
+type Nodes = Pick<ClusterSurvey, 'frontends' | 'backends' | 'compute_nodes'>;
 
 /** Returns the releases that nodes run, with the addresses. */
-export function releasesOf({ frontends, backends, compute_nodes }: Nodes): Map<string, string[]> {
+export function hostsByRelease({ frontends, backends, compute_nodes }: Nodes): Map<string, string[]> {
   const found = new Map<string, string[]>();
   for (const { version, host } of [...frontends, ...backends, ...compute_nodes]) {
     if (version === null) continue;
-    const release = releaseOf(version);
+    const release = releaseWithoutBuild(version);
     found.set(release, [...new Set([...(found.get(release) ?? []), host])]);
   }
   return found;
 }
 
-function releases(seen: ClusterSeen): Finding[] {
-  const found = releasesOf(seen);
-  const mixed = [...found].map(([release, hosts]) => `${release} on ${addressRange(hosts)}`);
+function releaseFindings(seen: ClusterSurvey): LookFinding[] {
+  const found = hostsByRelease(seen);
+  const mixed = [...found].map(([release, hosts]) => `${release} on ${addressRangeText(hosts)}`);
   return [
     ...(found.size < 2
       ? []
       : [
-          warning(
+          warningFinding(
             'mixed-releases',
             `The nodes run ${found.size} releases: ${mixed.join('; ')}.`,
             'Finish the upgrade: BEs first, then FEs, the leader last.',
           ),
         ]),
     ...[...found.keys()].flatMap(release => {
-      const reason = UNUSABLE.get(release);
+      const reason = UNUSABLE_RELEASES.get(release);
       return reason === undefined
         ? []
-        : [warning('bad-release', `StarRocks ${release} ${reason.why}.`, `Upgrade to ${reason.instead} or later.`)];
+        : [
+            warningFinding(
+              'bad-release',
+              `StarRocks ${release} ${reason.why}.`,
+              `Upgrade to ${reason.instead} or later.`,
+            ),
+          ];
     }),
   ];
 }
 
-function settings({ frontends, backends, fe_settings, be_settings }: ClusterSeen): Finding[] {
+function settingFindings({ frontends, backends, fe_settings, be_settings }: ClusterSurvey): LookFinding[] {
   const fes = new Map(
     Object.entries(fe_settings).flatMap(([host, answer]) => (answer.known ? [[host, answer.value] as const] : [])),
   );
@@ -207,34 +222,34 @@ function settings({ frontends, backends, fe_settings, be_settings }: ClusterSeen
   const alive = ofBes === null ? [] : backends.filter(row => row.alive);
   const named = alive.map(row => {
     const alone = alive.filter(({ host }) => host === row.host).length === 1;
-    return [alone ? row.host : placeOf(row), row] as const;
+    return [alone ? row.host : rowEndpoint(row), row] as const;
   });
   const bes = new Map(named.map(([name, { id }]) => [name, ofBes?.[id] ?? {}]));
   return [
-    ...byRelease(fes, new Map(frontends.map(({ host, version }) => [host, version]))).map(one =>
-      warning('fe-settings', `FEs differ in ${worded(one)}`, ''),
+    ...differencesWithinRelease(fes, new Map(frontends.map(({ host, version }) => [host, version]))).map(one =>
+      warningFinding('fe-settings', `FEs differ in ${differingSettingText(one)}`, ''),
     ),
-    ...byRelease(bes, new Map(named.map(([name, { version }]) => [name, version]))).map(one =>
-      warning('be-settings', `BEs differ in ${worded(one)}`, ''),
+    ...differencesWithinRelease(bes, new Map(named.map(([name, { version }]) => [name, version]))).map(one =>
+      warningFinding('be-settings', `BEs differ in ${differingSettingText(one)}`, ''),
     ),
   ];
 }
 
 /** Defaults change with the release, so only nodes of one release are compared. */
-function byRelease(
-  nodes: ReadonlyMap<string, Settings>,
+function differencesWithinRelease(
+  nodes: ReadonlyMap<string, SettingValues>,
   versions: ReadonlyMap<string, string | null>,
-): SettingDiffers[] {
+): DifferingSetting[] {
   const releases = new Set([...nodes.keys()].map(name => versions.get(name)));
   return [...releases].flatMap(release =>
     differingSettings(new Map([...nodes].filter(([name]) => versions.get(name) === release))),
   );
 }
 
-const login = ({ open, user }: ClusterSeen): Finding[] =>
+const loginFindings = ({ open, user }: ClusterSurvey): LookFinding[] =>
   open
     ? [
-        warning(
+        warningFinding(
           'no-password',
           `${user} logs in without a password, from every machine that reaches the FEs.`,
           "SET PASSWORD = '*…' sets one on all FEs at once. Send its hash: StarRocks 4 writes a plain word into its audit log.",

@@ -1,15 +1,16 @@
-import { confFolder, takesFile } from '#compiler/rules/container-files.ts';
-import { isReserved } from '#compiler/rules/environment.ts';
-import { isOfOthers, isOldScript } from '#compiler/rules/without-effect.ts';
+import { acceptsMount, containerConfFolder } from '#compiler/rules/container-files.ts';
+import { isReservedEnvName } from '#compiler/rules/environment.ts';
+import { isAppEnvVariable, isUnusedScript } from '#compiler/rules/without-effect.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
-import type { ContainerSeen } from '../machine/machine-seen.ts';
+import type { WrittenHost } from '#compiler/schema/written.ts';
+import type { InventoryContainer } from '../machine/machine-seen.ts';
 import { beEntry } from './be-entry.ts';
 import { cnEntry } from './cn-entry.ts';
-import type { EntrySource, HostEntry } from './entry-source.ts';
-import { DEPLOY_DIR, feEntry } from './fe-entry.ts';
+import type { HostEntrySource } from './entry-source.ts';
+import { DEFAULT_DEPLOY_DIR, feEntry } from './fe-entry.ts';
 
 /** Describes one machine as it runs now, with everything that differs from the defaults of cluster.yaml. */
-export function hostEntry(source: EntrySource): HostEntry {
+export function importedHostEntry(source: HostEntrySource): WrittenHost {
   const { machine, seen, note } = source;
   const [location, ...others] = [...new Set(machine.backends.map(row => row.location))];
   if (others.length > 0) note(`the BEs of ${machine.address} have different locations, and a machine has one`);
@@ -18,25 +19,25 @@ export function hostEntry(source: EntrySource): HostEntry {
   const fe = feEntry(source);
   const services = {
     ...fe,
-    ...beEntry(source, fe.deploy_dir ?? DEPLOY_DIR),
+    ...beEntry(source, fe.deploy_dir ?? DEFAULT_DEPLOY_DIR),
     ...cnEntry(source),
-    ...environment('fe', source),
-    ...environment('be', source),
+    ...environmentEntry('fe', source),
+    ...environmentEntry('be', source),
   };
   return {
     address: machine.address,
     ...services,
-    ...files('fe', source),
-    ...files('be', source),
+    ...filesEntry('fe', source),
+    ...filesEntry('be', source),
     ...(Object.keys(names).length === 0 ? {} : { extra_hosts: names }),
     ...(location ? { labels: { location } } : {}),
-    ...ulimits(source),
-    ...runAs(source),
+    ...ulimitsEntry(source),
+    ...runAsEntry(source),
   };
 }
 
 /** Nodes that run as another user than root keep that user, who owns their data. */
-function runAs({ machine, seen, note }: EntrySource): Partial<HostEntry> {
+function runAsEntry({ machine, seen, note }: HostEntrySource): Partial<WrittenHost> {
   const [user, ...others] = new Set((seen?.nodes ?? []).map(node => node.user.replace(/^(\d+):\1$/, '$1')));
   if (others.length > 0) note(`the nodes on ${machine.address} run as different users, and \`run_as\` holds for all`);
   // Only root may give files to somebody else, so the next container begins as root.
@@ -47,7 +48,7 @@ function runAs({ machine, seen, note }: EntrySource): Partial<HostEntry> {
 const LIMITS = schema.definitions.ulimits.properties;
 
 /** Docker may be unable to raise limits above those that run now, so lower ones are kept. */
-function ulimits({ seen }: EntrySource): Partial<HostEntry> {
+function ulimitsEntry({ seen }: HostEntrySource): Partial<WrittenHost> {
   const lower = (['nofile', 'nproc'] as const).flatMap(name => {
     const { minimum, default: byDefault } = LIMITS[name];
     const least = Math.min(...(seen?.nodes ?? []).map(({ limits }) => Number(limits[name])).filter(Number.isFinite));
@@ -56,9 +57,11 @@ function ulimits({ seen }: EntrySource): Partial<HostEntry> {
   return lower.length === 0 ? {} : { ulimits: Object.fromEntries(lower) };
 }
 
-function environment(kind: 'fe' | 'be', { seen }: EntrySource): Partial<HostEntry> {
+function environmentEntry(kind: 'fe' | 'be', { seen }: HostEntrySource): Partial<WrittenHost> {
   const container = seen?.nodes.find(node => node.kind === kind)?.container;
-  const set = Object.entries(container?.env ?? {}).filter(([name]) => !isReserved(name) && !isOfOthers(name));
+  const set = Object.entries(container?.env ?? {}).filter(
+    ([name]) => !isReservedEnvName(name) && !isAppEnvVariable(name),
+  );
   return set.length === 0 ? {} : { [`${kind}_env`]: Object.fromEntries(set) };
 }
 
@@ -66,7 +69,7 @@ function environment(kind: 'fe' | 'be', { seen }: EntrySource): Partial<HostEntr
 const KNOWN_MOUNT = /\/(meta|log|plugins|storage(-\d+)?|(fe|be|cn)\.conf)$|^\/opt\/starrocks\/run\//;
 
 /** Describes the other mounts: files beside the conf file, certificates, keytabs. */
-function files(kind: 'fe' | 'be', { machine, cluster, seen, note }: EntrySource): Partial<HostEntry> {
+function filesEntry(kind: 'fe' | 'be', { machine, cluster, seen, note }: HostEntrySource): Partial<WrittenHost> {
   const node = seen?.nodes.find(one => one.kind === kind);
   const disks = machine.backends.flatMap(({ id }) => {
     const answer = cluster.disks[id];
@@ -74,7 +77,7 @@ function files(kind: 'fe' | 'be', { machine, cluster, seen, note }: EntrySource)
   });
   const settings = [node?.conf ?? '', ...Object.values(node?.container?.env ?? {})].join('\n');
   const used = [...disks, ...(node?.meta == null ? [] : [node.meta.path])];
-  const { [confFolder(kind)]: folder, ...further } = node?.container?.mounts ?? {};
+  const { [containerConfFolder(kind)]: folder, ...further } = node?.container?.mounts ?? {};
   if (folder !== undefined)
     note(
       `of ${folder}, only ${kind}.conf was read: name other files that the ${kind.toUpperCase()} needs under \`${kind}_files\``,
@@ -82,17 +85,20 @@ function files(kind: 'fe' | 'be', { machine, cluster, seen, note }: EntrySource)
   const mounts = Object.entries(further).filter(
     ([target]) =>
       !KNOWN_MOUNT.test(target) &&
-      !isOldScript(target, settings) &&
+      !isUnusedScript(target, settings) &&
       !used.some(path => path === target || path.startsWith(`${target}/`)),
   );
-  const taken = mounts.filter(([target, source]) => takesFile(kind, target, source));
+  const taken = mounts.filter(([target, source]) => acceptsMount(kind, target, source));
   const others = mounts.filter(mount => !taken.includes(mount)).map(([target]) => target);
   if (others.length > 0)
-    note(`${named(node?.container)} on ${machine.address} mounts ${others.join(', ')}, which cluster.yaml cannot`);
-  const conf = `${confFolder(kind)}/`;
+    note(
+      `${containerText(node?.container)} on ${machine.address} mounts ${others.join(', ')}, which cluster.yaml cannot`,
+    );
+  const conf = `${containerConfFolder(kind)}/`;
   const short = (target: string): string => (target.startsWith(conf) ? target.slice(conf.length) : target);
   if (taken.length === 0) return {};
   return { [`${kind}_files`]: Object.fromEntries(taken.map(([target, source]) => [short(target), source])) };
 }
 
-const named = (container: ContainerSeen | null | undefined): string => `the container ${container?.name ?? ''}`;
+const containerText = (container: InventoryContainer | null | undefined): string =>
+  `the container ${container?.name ?? ''}`;

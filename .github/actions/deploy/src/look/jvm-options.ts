@@ -1,12 +1,12 @@
-import { feConf } from '#compiler/emit/conf.ts';
-import { javaOf, type Objection, objections } from '#compiler/releases/java.ts';
+import { renderFeConf } from '#compiler/emit/conf.ts';
+import { type JvmOptionProblem, javaVersionOf, jvmOptionProblems } from '#compiler/releases/java.ts';
 import { secretProperties } from '#compiler/rules/secret-conf.ts';
-import { furtherOptions } from '../hand-made/conf-differences.ts';
+import { extraJvmOptions } from '../hand-made/conf-differences.ts';
 import type { RunningNode } from '../machine/machine-seen.ts';
-import { confValues, heapMib } from '../world/conf-values.ts';
-import { confOf } from './entry-source.ts';
+import { heapMib, parseCompiledConf } from '../world/conf-values.ts';
+import { runningConf } from './entry-source.ts';
 
-export interface JvmOptions {
+export interface ImportedJvmOptions {
   /** -Xmx in MiB; only the FE's counts. */
   readonly heap: number;
   /** For `fe_java_options` or `be_java_options`; '' for none. */
@@ -20,19 +20,20 @@ export interface JvmOptions {
  * @param release of StarRocks, whose image may have another Java than the machine
  * @returns null if the conf file could not be read
  */
-export function jvmOptions(node: RunningNode, release: string): JvmOptions | null {
+export function importedJvmOptions(node: RunningNode, release: string): ImportedJvmOptions | null {
   const { kind, home } = node;
-  const found = confOf(node);
+  const found = runningConf(node);
   if (found === null) return null;
-  const ours = kind === 'fe' ? confValues(feConf({}), { STARROCKS_HOME: home }) : new Map<string, string>();
-  const further = furtherOptions(kind === 'fe' ? 'fe' : 'be', ours, found).filter(
+  const ours =
+    kind === 'fe' ? parseCompiledConf(renderFeConf({}), { STARROCKS_HOME: home }) : new Map<string, string>();
+  const further = extraJvmOptions(kind === 'fe' ? 'fe' : 'be', ours, found).filter(
     // The compiler opens these packages in every BE.
     option => !option.startsWith('--add-opens='),
   );
   const open = further.filter(option => secretProperties(option).length === 0 && !/[$`"]/.test(option));
-  const java = javaOf(release);
+  const java = javaVersionOf(release);
   const wrong = new Map(
-    objections(open, java)
+    jvmOptionProblems(open, java)
       // An option that no known Java has may belong to the JVM of a custom image.
       .filter(objection => objection.kind !== 'strange')
       .map(objection => [objection.option, objection] as const),
@@ -43,12 +44,12 @@ export function jvmOptions(node: RunningNode, release: string): JvmOptions | nul
     options: options.join(' '),
     left_out: [
       ...(open.length < further.length ? ['hold a secret or a variable, and were left out'] : []),
-      ...gone([...wrong.values()], java),
+      ...unsupportedOptionNotes([...wrong.values()], java),
     ],
   };
 }
 
-function gone(wrong: readonly Objection[], java: number): string[] {
+function unsupportedOptionNotes(wrong: readonly JvmOptionProblem[], java: number): string[] {
   const names = wrong.filter(({ instead }) => instead.length === 0).map(({ option }) => option);
   return names.length === 0 ? [] : [`were left out, because Java ${java} does not have them: ${names.join(' ')}`];
 }

@@ -1,28 +1,28 @@
 import { plural } from '#compiler/diagnostics/counted.ts';
-import { isLeaderUnknown, type Loss, type Severity } from '../report/machine-table.ts';
+import { type FailureEffect, type FailureSeverity, isLeaderUnknown } from '../report/machine-table.ts';
 import { majority } from '../world/gates.ts';
-import { type Machine, type Members, stateOf } from './machine.ts';
+import { type ClusterMembers, type MachineMembers, memberState } from './machine.ts';
 
-const ORDER: readonly Severity[] = ['outage', 'loads', 'unknown', 'pause', 'none'];
+const WORST_FIRST: readonly FailureSeverity[] = ['outage', 'loads', 'unknown', 'pause', 'none'];
 
 /** Returns the worst that happens if this machine fails now. */
-export function lossOf(machine: Machine, seen: Members): Loss {
+export function failureEffect(machine: MachineMembers, seen: ClusterMembers): FailureEffect {
   const nodes = [
     ...(machine.frontend === null ? [] : [machine.frontend]),
     ...machine.backends,
     ...machine.compute_nodes,
   ];
-  if (nodes.every(row => stateOf(row, seen) === 'down')) return { severity: 'none', why: 'it is down already' };
+  if (nodes.every(row => memberState(row, seen) === 'down')) return { severity: 'none', why: 'it is down already' };
   if (nodes.every(({ alive }) => !alive)) return { severity: 'unknown', why: 'not known: no answer' };
-  if (isLeaderUnknown(seen.frontends.map(row => stateOf(row, seen))))
+  if (isLeaderUnknown(seen.frontends.map(row => memberState(row, seen))))
     return { severity: 'unknown', why: 'not known: no FE answers' };
   if (!seen.led) return { severity: 'outage', why: 'no FE leads even now' };
-  const all = [...lossOfFrontend(machine, seen), ...lossOfNodes(machine, seen)];
-  const [worst] = all.sort((a, b) => ORDER.indexOf(a.severity) - ORDER.indexOf(b.severity));
+  const all = [...effectOnFrontends(machine, seen), ...effectOnBackends(machine, seen)];
+  const [worst] = all.sort((a, b) => WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity));
   return worst ?? { severity: 'none', why: 'nothing stops' };
 }
 
-function lossOfFrontend({ frontend }: Machine, { frontends }: Members): Loss[] {
+function effectOnFrontends({ frontend }: MachineMembers, { frontends }: ClusterMembers): FailureEffect[] {
   // Observers do not vote, and an FE that has never joined does not count (seen on a real FE).
   const voters = frontends.filter(({ role, join }) => role !== 'OBSERVER' && join);
   const isVoter = frontend !== null && voters.includes(frontend);
@@ -34,7 +34,7 @@ function lossOfFrontend({ frontend }: Machine, { frontends }: Members): Loss[] {
   return frontend.role === 'LEADER' ? [{ severity: 'pause', why: '2 to 3 s without a leader' }] : [];
 }
 
-function lossOfNodes(machine: Machine, seen: Members): Loss[] {
+function effectOnBackends(machine: MachineMembers, seen: ClusterMembers): FailureEffect[] {
   const { backends, compute_nodes } = seen;
   const here = [...machine.backends, ...machine.compute_nodes].filter(({ alive }) => alive);
   if (here.length === 0) return [];
@@ -43,11 +43,11 @@ function lossOfNodes(machine: Machine, seen: Members): Loss[] {
   const others = alike.filter(({ host, alive }) => alive && host !== machine.address);
   if (others.length === 0) return [{ severity: 'outage', why: `outage: no other ${name} run` }];
   return machine.backends.some(({ tablet_num }) => tablet_num > 0)
-    ? [...lossOfThinTables(seen), ...lossOfUnhealthyTablets(machine, seen)]
+    ? [...effectOnLowReplicaTables(seen), ...effectOnUnhealthyTablets(machine, seen)]
     : [];
 }
 
-function lossOfThinTables({ thin_tables }: Members): Loss[] {
+function effectOnLowReplicaTables({ thin_tables }: ClusterMembers): FailureEffect[] {
   if (!thin_tables.known) return [{ severity: 'unknown', why: 'not known: tables not seen' }];
   const { one_replica, two_replicas, cut } = thin_tables.value;
   const count = (tables: readonly string[]): string => `${plural(tables.length, 'table')}${cut ? ' or more' : ''}`;
@@ -57,7 +57,10 @@ function lossOfThinTables({ thin_tables }: Members): Loss[] {
 }
 
 /** The replicas of unhealthy tablets were not read, so only a dead BE shows that some are missing. */
-function lossOfUnhealthyTablets({ address }: Machine, { tablets, thin_tables, backends }: Members): Loss[] {
+function effectOnUnhealthyTablets(
+  { address }: MachineMembers,
+  { tablets, thin_tables, backends }: ClusterMembers,
+): FailureEffect[] {
   if (!tablets.known) return [{ severity: 'unknown', why: 'not known: replicas not seen' }];
   const unhealthy = tablets.value.unhealthy - (tablets.value.own_unhealthy ?? 0);
   if (unhealthy === 0) return [];

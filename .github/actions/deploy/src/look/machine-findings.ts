@@ -1,35 +1,47 @@
 import { plural } from '#compiler/diagnostics/counted.ts';
-import { gb, META_FLOOR } from '../conditions/disks.ts';
-import { HUGE_PAGES } from '../conditions/kernel.ts';
-import type { MachineSeen, MachinesSeen, RunningNode } from '../machine/machine-seen.ts';
-import { addressRange } from '../report/address-range.ts';
-import type { Settings } from '../starrocks/cluster-seen.ts';
-import { confAsRead, javaLine } from '../world/conf-values.ts';
-import { bad, type Finding, warning } from './findings.ts';
-import { differingSettings, worded } from './settings-differ.ts';
+import { formatGigabytes, MIN_META_FREE_BYTES } from '../conditions/disks.ts';
+import { HUGE_PAGES_FILE } from '../conditions/kernel.ts';
+import type { InventoryByAddress, MachineInventory, RunningNode } from '../machine/machine-seen.ts';
+import { addressRangeText } from '../report/address-range.ts';
+import type { SettingValues } from '../starrocks/cluster-seen.ts';
+import { javaOptionsOf, parseHandWrittenConf } from '../world/conf-values.ts';
+import { badFinding, type LookFinding, warningFinding } from './findings.ts';
+import { differingSettings, differingSettingText } from './settings-differ.ts';
 
-type Reached = readonly (readonly [address: string, machine: MachineSeen])[];
+type ReachedMachines = readonly (readonly [address: string, machine: MachineInventory])[];
 
 /** Returns everything that is wrong or risky on the machines themselves. */
-export function machineFindings(machines: MachinesSeen): Finding[] {
+export function machineFindings(machines: InventoryByAddress): LookFinding[] {
   const reached = Object.entries(machines).flatMap(([address, one]) =>
     one.known ? [[address, one.value] as const] : [],
   );
-  return [...metadataDisks(reached), ...kernel(reached), ...differences(reached), ...withoutContainer(reached)];
+  return [
+    ...metadataDiskFindings(reached),
+    ...kernelFindings(reached),
+    ...differenceFindings(reached),
+    ...noContainerFindings(reached),
+  ];
 }
 
-const metadataDisks = (reached: Reached): Finding[] =>
+const metadataDiskFindings = (reached: ReachedMachines): LookFinding[] =>
   reached.flatMap(([address, { nodes }]) =>
     nodes.flatMap(({ meta }) => {
-      if (meta === null || meta.free >= 2 * META_FLOOR) return [];
-      const text = `The disk with the metadata of the FE on ${address} (${meta.path}) has ${gb(meta.free)} free.`;
-      const todo = `Below ${gb(META_FLOOR)} the FE stops.`;
-      return [meta.free < META_FLOOR ? bad('meta-disk', text, todo) : warning('meta-disk', text, todo)];
+      if (meta === null || meta.free >= 2 * MIN_META_FREE_BYTES) return [];
+      const text = `The disk with the metadata of the FE on ${address} (${meta.path}) has ${formatGigabytes(meta.free)} free.`;
+      const todo = `Below ${formatGigabytes(MIN_META_FREE_BYTES)} the FE stops.`;
+      return [
+        meta.free < MIN_META_FREE_BYTES ? badFinding('meta-disk', text, todo) : warningFinding('meta-disk', text, todo),
+      ];
     }),
   );
 
 /** Settings that end or stall StarRocks, from its documentation (environment_configurations.md). */
-const KERNEL: readonly (readonly [code: string, is: (facts: Settings) => boolean, text: string, todo: string])[] = [
+const KERNEL_CHECKS: readonly (readonly [
+  code: string,
+  is: (facts: SettingValues) => boolean,
+  text: string,
+  todo: string,
+])[] = [
   [
     'oom-kills',
     facts => !['', '?', undefined].includes(facts['last_oom_kill']),
@@ -41,7 +53,7 @@ const KERNEL: readonly (readonly [code: string, is: (facts: Settings) => boolean
     'huge-pages',
     facts => facts['huge_pages']?.includes('[always]') === true,
     'Transparent huge pages are set to always',
-    `echo madvise | sudo tee ${HUGE_PAGES}`,
+    `echo madvise | sudo tee ${HUGE_PAGES_FILE}`,
   ],
   [
     'clock',
@@ -51,13 +63,13 @@ const KERNEL: readonly (readonly [code: string, is: (facts: Settings) => boolean
   ],
 ];
 
-const kernel = (reached: Reached): Finding[] =>
-  KERNEL.flatMap(([code, is, text, todo]) => {
+const kernelFindings = (reached: ReachedMachines): LookFinding[] =>
+  KERNEL_CHECKS.flatMap(([code, is, text, todo]) => {
     const hosts = reached.flatMap(([address, { facts }]) => (is(facts) ? [address] : []));
-    return hosts.length === 0 ? [] : [warning(code, `${text} on ${addressRange(hosts)}.`, todo)];
+    return hosts.length === 0 ? [] : [warningFinding(code, `${text} on ${addressRangeText(hosts)}.`, todo)];
   });
 
-const FACTS = [
+const COMPARED_FACTS = [
   'swappiness',
   'overcommit_memory',
   'max_map_count',
@@ -68,35 +80,41 @@ const FACTS = [
   'file_system',
 ];
 
-function differences(reached: Reached): Finding[] {
+function differenceFindings(reached: ReachedMachines): LookFinding[] {
   const facts = new Map(
     reached.map(([address, machine]) => [
       address,
-      Object.fromEntries(FACTS.map(name => [name, machine.facts[name] ?? '?'])),
+      Object.fromEntries(COMPARED_FACTS.map(name => [name, machine.facts[name] ?? '?'])),
     ]),
   );
-  const nodes = (kind: RunningNode['kind']): Map<string, Settings> =>
+  const nodes = (kind: RunningNode['kind']): Map<string, SettingValues> =>
     new Map(
       reached.flatMap(([address, machine]) =>
         machine.nodes.filter(node => node.kind === kind).map(node => [address, settingsOf(node)] as const),
       ),
     );
   return [
-    ...differingSettings(facts).map(one => warning('machines-differ', `Machines differ in ${worded(one)}`)),
-    ...differingSettings(nodes('fe')).map(one => warning('fe-settings', `FEs differ in ${worded(one)}`)),
-    ...differingSettings(nodes('be')).map(one => warning('be-settings', `BEs differ in ${worded(one)}`)),
+    ...differingSettings(facts).map(one =>
+      warningFinding('machines-differ', `Machines differ in ${differingSettingText(one)}`),
+    ),
+    ...differingSettings(nodes('fe')).map(one =>
+      warningFinding('fe-settings', `FEs differ in ${differingSettingText(one)}`),
+    ),
+    ...differingSettings(nodes('be')).map(one =>
+      warningFinding('be-settings', `BEs differ in ${differingSettingText(one)}`),
+    ),
   ];
 }
 
 /** Returns the settings that StarRocks itself does not show. */
-const settingsOf = ({ kind, conf, limits, container }: RunningNode): Settings => ({
-  ...jvmOptions(javaLine(confAsRead(kind, conf ?? '', {}))),
+const settingsOf = ({ kind, conf, limits, container }: RunningNode): SettingValues => ({
+  ...parseJvmOptions(javaOptionsOf(parseHandWrittenConf(kind, conf ?? '', {}))),
   'open files': limits.nofile,
   image: container?.image ?? 'no container',
 });
 
 /** Options such as `-Xmx8192m` and `-Dname=value` have a value. All others get the value `set`. */
-const jvmOptions = (line: string): Settings =>
+const parseJvmOptions = (line: string): SettingValues =>
   Object.fromEntries(
     line.split(/[\s"']+/).flatMap(option => {
       const [, name, value] = /^(-Xm[xsn]|-[^=]+)=?(.*)$/.exec(option) ?? [];
@@ -104,13 +122,13 @@ const jvmOptions = (line: string): Settings =>
     }),
   );
 
-function withoutContainer(reached: Reached): Finding[] {
+function noContainerFindings(reached: ReachedMachines): LookFinding[] {
   const plain = reached.flatMap(([address, { nodes }]) =>
     nodes.filter(({ container }) => container === null).map(node => ({ ...node, address })),
   );
   const [first] = plain;
   if (first === undefined) return [];
   const how = first.unit === '' ? 'started by hand or by StarGo' : `by ${first.unit}`;
-  const text = `${plural(plain.length, 'node')} run without a container on ${addressRange(plain.map(({ address }) => address))}, such as ${first.home} (${how}).`;
-  return [warning('no-container', text)];
+  const text = `${plural(plain.length, 'node')} run without a container on ${addressRangeText(plain.map(({ address }) => address))}, such as ${first.home} (${how}).`;
+  return [warningFinding('no-container', text)];
 }

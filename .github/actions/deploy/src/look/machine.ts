@@ -1,24 +1,24 @@
-import { inOrder } from '#compiler/contract/address.ts';
+import { compareAddresses } from '#compiler/contract/address.ts';
 import type { NodeState } from '../report/machine-table.ts';
-import type { ClusterSeen } from '../starrocks/cluster-seen.ts';
+import type { ClusterSurvey } from '../starrocks/cluster-seen.ts';
 import type { BackendRow, FrontendRow } from '../world/world.ts';
 
 /** The members of a cluster, and what is known of the replicas of its tables. */
-export interface Members
-  extends Pick<ClusterSeen, 'led' | 'frontends' | 'backends' | 'compute_nodes' | 'tablets' | 'thin_tables'> {
+export interface ClusterMembers
+  extends Pick<ClusterSurvey, 'led' | 'frontends' | 'backends' | 'compute_nodes' | 'tablets' | 'thin_tables'> {
   /** Nodes that did not answer in time, and that no leader shows dead. They are `alive` only if a leader says so. */
-  readonly silent?: ReadonlySet<Row>;
+  readonly silent?: ReadonlySet<MemberRow>;
 }
 
-export type Row = FrontendRow | BackendRow;
+export type MemberRow = FrontendRow | BackendRow;
 
-export function stateOf(row: Row, { silent }: Pick<Members, 'silent'>): NodeState {
+export function memberState(row: MemberRow, { silent }: Pick<ClusterMembers, 'silent'>): NodeState {
   if (silent?.has(row) === true) return row.alive ? 'slow' : 'unknown';
   return row.alive ? 'up' : 'down';
 }
 
 /** The nodes with one address. */
-export interface Machine {
+export interface MachineMembers {
   readonly address: string;
   readonly frontend: FrontendRow | null;
   readonly backends: readonly BackendRow[];
@@ -26,11 +26,11 @@ export interface Machine {
 }
 
 /** Groups the members by address: first those with an FE, then by address. */
-export function machinesOf({
+export function membersByMachine({
   frontends,
   backends,
   compute_nodes,
-}: Pick<Members, 'frontends' | 'backends' | 'compute_nodes'>): Machine[] {
+}: Pick<ClusterMembers, 'frontends' | 'backends' | 'compute_nodes'>): MachineMembers[] {
   const all = [...frontends, ...backends, ...compute_nodes].map(({ host }) => host);
   const machines = [...new Set(all)].map(address => ({
     address,
@@ -38,6 +38,6 @@ export function machinesOf({
     backends: backends.filter(({ host }) => host === address),
     compute_nodes: compute_nodes.filter(({ host }) => host === address),
   }));
-  const rank = ({ frontend }: Machine): number => (frontend === null ? 1 : 0);
-  return machines.sort((a, b) => rank(a) - rank(b) || inOrder(a.address, b.address));
+  const rank = ({ frontend }: MachineMembers): number => (frontend === null ? 1 : 0);
+  return machines.sort((a, b) => rank(a) - rank(b) || compareAddresses(a.address, b.address));
 }

@@ -1,25 +1,25 @@
 import { plural } from '#compiler/diagnostics/counted.ts';
-import { type Colour, type Style, styled } from '../report/colour.ts';
+import { type ColourMode, styledText, type TextStyle } from '../report/colour.ts';
 import { machineTable, nodeCounts } from '../report/machine-table.ts';
 import { type Note, newNote } from '../report/note.ts';
 import { noteOnScreen } from '../report/note-screen.ts';
-import { hanging, wrapped } from '../report/wrapped.ts';
-import type { Assessment } from './assessment.ts';
-import type { Finding } from './findings.ts';
+import { wrapBehindPrefix, wrapText } from '../report/wrapped.ts';
+import type { ClusterAssessment } from './assessment.ts';
+import type { LookFinding } from './findings.ts';
 
 /** Renders the result of `look` for a terminal of 80 columns. */
-export function page(assessment: Assessment, colour: Colour): string {
+export function assessmentPage(assessment: ClusterAssessment, colour: ColourMode): string {
   const { findings, next_release, bring_over, unseen } = assessment;
-  const paint = (style: Style, text: string) => styled(colour, style, text);
+  const paint = (style: TextStyle, text: string) => styledText(colour, style, text);
   const sections = [
-    wrapped(headline(assessment), 0),
+    wrapText(headline(assessment), 0),
     machineTable(assessment.machines, paint),
     findings.flatMap(finding => noteOnScreen(findingNote(finding), colour)),
-    next_release.length === 0 ? [] : [paint('bold', 'Releases'), ...next_release.flatMap(line => wrapped(line, 2))],
-    bring_over.length === 0 ? [] : [paint('bold', 'From processes to containers'), ...bring_over.flatMap(numbered)],
+    next_release.length === 0 ? [] : [paint('bold', 'Releases'), ...next_release.flatMap(line => wrapText(line, 2))],
+    bring_over.length === 0 ? [] : [paint('bold', 'From processes to containers'), ...bring_over.flatMap(numberedStep)],
     unseen.length === 0
       ? []
-      : [paint('bold', 'Not seen'), ...unseen.flatMap(({ what, why }) => wrapped(`${what}: ${why}.`, 2))],
+      : [paint('bold', 'Not seen'), ...unseen.flatMap(({ what, why }) => wrapText(`${what}: ${why}.`, 2))],
   ];
   return `${sections
     .filter(lines => lines.length > 0)
@@ -27,7 +27,7 @@ export function page(assessment: Assessment, colour: Colour): string {
     .join('\n\n')}\n`;
 }
 
-function headline({ asked, releases, machines, findings }: Assessment): string {
+function headline({ asked, releases, machines, findings }: ClusterAssessment): string {
   const count = (kind: 'BE' | 'CN') =>
     machines.flatMap(nodeCounts).reduce((sum, nodes) => sum + (nodes.kind === kind ? nodes.count : 0), 0);
   const nodes = [
@@ -39,7 +39,7 @@ function headline({ asked, releases, machines, findings }: Assessment): string {
   return `StarRocks ${releases.join(' and ')} at ${asked}: ${nodes.join(', ')}; ${state}.`;
 }
 
-const findingNote = ({ level, text, todo }: Finding): Note =>
+const findingNote = ({ level, text, todo }: LookFinding): Note =>
   newNote({ severity: level === 'bad' ? 'error' : 'warning', message: text, hint: todo });
 
-const numbered = (text: string, index: number): string[] => hanging(`  ${index + 1}. `, text);
+const numberedStep = (text: string, index: number): string[] => wrapBehindPrefix(`  ${index + 1}. `, text);

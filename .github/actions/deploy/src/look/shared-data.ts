@@ -1,18 +1,17 @@
-import { holdsSecret, variableFor } from '#compiler/rules/secret-conf.ts';
-import type { SharedData } from '#compiler/schema/written.ts';
-import type { ClusterSeen } from '../starrocks/cluster-seen.ts';
-import type { HostEntry } from './entry-source.ts';
+import { holdsSecret, suggestEnvName } from '#compiler/rules/secret-conf.ts';
+import type { WrittenHost, WrittenSharedData } from '#compiler/schema/written.ts';
+import type { ClusterSurvey } from '../starrocks/cluster-seen.ts';
 
 /** StarRocks shows the secrets that it knows of as asterisks. */
 const isSecret = ([name, value]: readonly [string, string]): boolean => /^\*+$/.test(value) || holdsSecret(name, value);
 
 /** Describes the storage volume of a cluster on object storage; null if BEs hold the data. */
-export function sharedData({ volume }: ClusterSeen, note: (text: string) => void): SharedData | null {
+export function sharedDataEntry({ volume }: ClusterSurvey, note: (text: string) => void): WrittenSharedData | null {
   if (volume?.known !== true || volume.value === null) return null;
   const { location, properties } = volume.value;
   // StarRocks also shows what is switched off.
   const set = Object.entries(properties).filter(([, value]) => value !== '' && value !== 'false');
-  const secrets = set.filter(isSecret).map(([name]) => [name, variableFor(name)] as const);
+  const secrets = set.filter(isSecret).map(([name]) => [name, suggestEnvName(name)] as const);
   const open = set.filter(property => !isSecret(property));
   if (secrets.length > 0)
     note(`give the run the secrets of the storage volume as ${secrets.map(([, name]) => name).join(' and ')}`);
@@ -24,6 +23,6 @@ export function sharedData({ volume }: ClusterSeen, note: (text: string) => void
 }
 
 /** Leaves out the defaults of a cluster on object storage, where a machine has a compute node and no BE. */
-export function withoutBes({ be: _, cn = 'none', ...entry }: HostEntry): HostEntry {
+export function asSharedDataHost({ be: _, cn = 'none', ...entry }: WrittenHost): WrittenHost {
   return cn === true ? entry : { ...entry, cn };
 }

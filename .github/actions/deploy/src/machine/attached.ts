@@ -1,10 +1,10 @@
 import type { Writable } from 'node:stream';
-import type { Attached, LongConnection } from '../ssh/connect.ts';
-import { quote } from '../ssh/quote.ts';
-import { shortScript } from '../ssh/short-script.ts';
+import type { StreamedCommand, StreamingConnection } from '../ssh/connect.ts';
+import { shellQuote } from '../ssh/quote.ts';
+import { minifyScript } from '../ssh/short-script.ts';
 import attachedScript from './attached.sh';
 
-interface Wanted {
+interface AttachedCommand {
   /** Text for the login shell of the SSH user, or for that of root. */
   readonly command: string;
   readonly sudo: boolean;
@@ -14,14 +14,14 @@ interface Wanted {
 
 /** Runs a command on a machine and streams its output. */
 export const runAttached = (
-  connection: LongConnection,
-  { command, sudo, life }: Wanted,
+  connection: StreamingConnection,
+  { command, sudo, life }: AttachedCommand,
   to: { readonly stdout: Writable; readonly stderr: Writable },
-): Promise<Attached> =>
+): Promise<StreamedCommand> =>
   connection.attach(
-    `${sudo ? 'sudo -n ' : ''}sh -c ${quote(shortScript(attachedScript))} sh ${life} ${quote(command)}`,
+    `${sudo ? 'sudo -n ' : ''}sh -c ${shellQuote(minifyScript(attachedScript))} sh ${life} ${shellQuote(command)}`,
     to,
   );
 
 /** Ends the command, but not the connection. */
-export const stopAttached = ({ input }: Attached): void => void input.write('stop\n');
+export const stopAttached = ({ input }: StreamedCommand): void => void input.write('stop\n');

@@ -1,19 +1,19 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { noForwarding } from '../conditions/network.ts';
-import { deadline } from '../deadline.ts';
+import { noForwardingError } from '../conditions/network.ts';
+import { withDeadline } from '../deadline.ts';
 import { DeployError } from '../error.ts';
 import { Semaphore } from '../semaphore.ts';
-import { type ExecResult, forbidsForwarding, type LongConnection } from '../ssh/connect.ts';
-import type { LoginOptions } from '../ssh/login.ts';
-import { Reach } from '../ssh/reach.ts';
-import type { Ask } from '../starrocks/cluster-state.ts';
-import { type HostWorld, type Known, known, unknown, type World } from '../world/world.ts';
-import { lookUpCommand, parseLookUp } from './look-up.ts';
-import { NOTHING_SEEN, observeCommand, parseObservation, type SeenBefore } from './observation.ts';
+import { type ExecResult, isForwardingForbidden, type StreamingConnection } from '../ssh/connect.ts';
+import type { SshLoginOptions } from '../ssh/login.ts';
+import { ConnectionPool } from '../ssh/reach.ts';
+import type { MachineRoute } from '../starrocks/cluster-state.ts';
+import { type Known, known, type ObservedMachine, unknown, type World } from '../world/world.ts';
+import { parseResolvedNames, resolveNamesCommand } from './look-up.ts';
+import { type CachedMachineFacts, NO_CACHED_FACTS, observeCommand, parseObservation } from './observation.ts';
 
 interface Options {
   readonly cluster: ClusterJson;
-  readonly connection: Omit<LoginOptions, 'limitSeconds'>;
+  readonly connection: Omit<SshLoginOptions, 'limitSeconds'>;
   /** Number of machines to connect to, and to upload to, at the same time. */
   readonly parallelism: number;
 }
@@ -26,8 +26,8 @@ const OUTPUT_BYTES = 16 * 2 ** 20;
  */
 export class Connections {
   readonly #options: Options;
-  readonly #pool: Reach;
-  readonly #seen = new Map<string, HostWorld>();
+  readonly #pool: ConnectionPool;
+  readonly #seen = new Map<string, ObservedMachine>();
   /** Machines whose SSH servers do not forward ports. */
   readonly #deaf = new Set<string>();
   /** Why machines could not be reached or asked, by address. */
@@ -36,7 +36,10 @@ export class Connections {
 
   constructor(options: Options) {
     this.#options = options;
-    this.#pool = new Reach({ ...options.connection, limitSeconds: options.cluster.timeouts.ssh }, options.parallelism);
+    this.#pool = new ConnectionPool(
+      { ...options.connection, limitSeconds: options.cluster.timeouts.ssh },
+      options.parallelism,
+    );
     this.atOnce = new Semaphore(options.parallelism);
   }
 
@@ -49,12 +52,12 @@ export class Connections {
   }
 
   /** Observes the machine with one command, and connects to it first if necessary. */
-  async observe(host: CompiledHost): Promise<Known<HostWorld>> {
+  async observe(host: CompiledHost): Promise<Known<ObservedMachine>> {
     if (host.maintenance) return unknown('it is in maintenance');
     return this.atOnce.run(async () => {
       try {
         const { address, ssh } = host;
-        const connection = this.#pool.get(address) ?? (await this.#pool.to({ ...ssh, address }));
+        const connection = this.#pool.get(address) ?? (await this.#pool.connect({ ...ssh, address }));
         const asked = Date.now();
         const answer = await connection.exec(observeCommand(host), this.#limits);
         const machine = parseObservation(host, this.#options.cluster, answer, asked);
@@ -74,29 +77,29 @@ export class Connections {
   }
 
   /** Returns the facts about a machine that do not change within a run. */
-  seenBefore(address: string): SeenBefore {
-    return this.#seen.get(address) ?? NOTHING_SEEN;
+  cachedFacts(address: string): CachedMachineFacts {
+    return this.#seen.get(address) ?? NO_CACHED_FACTS;
   }
 
   /** @throws DeployError with the reason if the machine was not reached */
-  reached(address: string): LongConnection {
+  reached(address: string): StreamingConnection {
     const connection = this.#pool.get(address);
     if (connection !== undefined) return connection;
     throw this.unreached.get(address) ?? unreachable(address);
   }
 
   /** Returns the access to StarRocks through this machine; undefined if the machine was not reached. */
-  ask(address: string): Ask | undefined {
+  ask(address: string): MachineRoute | undefined {
     return this.#pool.get(address) === undefined ? undefined : this.wayTo(address);
   }
 
   /** Like `ask`, but always returns an access, which throws when used if the machine was not reached. */
-  wayTo(address: string): Ask {
-    const forward: Ask['forward'] = async (host, port) => {
+  wayTo(address: string): MachineRoute {
+    const forward: MachineRoute['forward'] = async (host, port) => {
       try {
         return await this.reached(address).forward(host, port);
       } catch (error) {
-        if (forbidsForwarding(error)) this.#deaf.add(address);
+        if (isForwardingForbidden(error)) this.#deaf.add(address);
         throw error;
       }
     };
@@ -110,12 +113,12 @@ export class Connections {
     if (port === undefined || ask === undefined) return null;
     const late = () => new Error('no answer');
     try {
-      const stream = await deadline(ask.forward(host.address, port), { ms: this.#limits.timeoutMs, late });
+      const stream = await withDeadline(ask.forward(host.address, port), { ms: this.#limits.timeoutMs, late });
       stream.on('error', () => undefined).destroy();
       return true;
     } catch (error) {
       // A closed port is refused by the machine itself, which shows that its SSH server does forward.
-      return !forbidsForwarding(error);
+      return !isForwardingForbidden(error);
     }
   }
 
@@ -123,8 +126,8 @@ export class Connections {
    * Counts a machine as unknown if its SSH server forwards no ports. A run reaches StarRocks through these servers, and
    * would wait in vain for the nodes that it starts there.
    */
-  withoutDeaf(hosts: World['hosts']): World['hosts'] {
-    const deaf = [...this.#deaf].map(address => [address, this.failed(address, noForwarding(address))] as const);
+  withNonForwardingAsUnknown(hosts: World['hosts']): World['hosts'] {
+    const deaf = [...this.#deaf].map(address => [address, this.failed(address, noForwardingError(address))] as const);
     return { ...hosts, ...Object.fromEntries(deaf) };
   }
 
@@ -132,8 +135,8 @@ export class Connections {
   async lookUp(names: readonly string[], on: string): Promise<ReadonlyMap<string, string> | undefined> {
     const connection = this.#pool.get(on);
     if (connection === undefined) return undefined;
-    const answer = await connection.exec(lookUpCommand(names, on), this.#limits).catch(() => null);
-    return parseLookUp(answer?.stdout ?? '', on);
+    const answer = await connection.exec(resolveNamesCommand(names, on), this.#limits).catch(() => null);
+    return parseResolvedNames(answer?.stdout ?? '', on);
   }
 
   /** Runs a command that does not change the cluster, under sudo if the machine needs that. */

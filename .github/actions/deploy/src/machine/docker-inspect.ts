@@ -1,15 +1,15 @@
-import { confAsRead } from '../world/conf-values.ts';
-import { type Container, type HandMade, type HostWorld, known, unknown } from '../world/world.ts';
-import { dataFolders } from './data-folders.ts';
-import { json } from './docker-output.ts';
-import type { unfitDocker } from './unfit-docker.ts';
+import { parseHandWrittenConf } from '../world/conf-values.ts';
+import { type Container, type HandMadeContainer, known, type ObservedMachine, unknown } from '../world/world.ts';
+import { handMadeDataFolders } from './data-folders.ts';
+import { parseJsonOrNull } from './docker-output.ts';
+import type { whyDockerIsUnfit } from './unfit-docker.ts';
 
-export function dockerOf(
+export function parseDockerStatus(
   there: string | null,
   error: string | null,
-  before: HostWorld['docker'],
-  unfit: ReturnType<typeof unfitDocker>,
-): HostWorld['docker'] {
+  before: ObservedMachine['docker'],
+  unfit: ReturnType<typeof whyDockerIsUnfit>,
+): ObservedMachine['docker'] {
   if (there === null) return unknown(dockerComplaint(error ?? ''));
   if (before.known) return before;
   if (unfit !== null) return { known: false, ...unfit };
@@ -69,7 +69,7 @@ interface Adopted {
   readonly cluster: string;
 }
 
-export const adoptedOf = (text: string, cluster: string): Map<string, Adopted> =>
+export const parseAdoptedContainers = (text: string, cluster: string): Map<string, Adopted> =>
   new Map(
     text.split('\n').flatMap(line => {
       const match = /^(starrocks-[a-z0-9-]+) ([0-9a-f]{64}) ([0-9a-f]{64})$/.exec(line);
@@ -83,13 +83,13 @@ export const adoptedOf = (text: string, cluster: string): Map<string, Adopted> =
  * A line `<service> <label> <digest>` of state/live: the container with this label has accepted live settings, and now
  * counts as having this digest. The same line in state/declined means that it has not accepted them.
  */
-export interface Settled {
+export interface LiveDigestRecord {
   readonly service: string;
   readonly label: string;
   readonly digest: string;
 }
 
-export const settledOf = (text: string): Settled[] =>
+export const parseLiveDigestRecords = (text: string): LiveDigestRecord[] =>
   text.split('\n').flatMap(line => {
     const [, service = '', label = '', digest = ''] =
       /^(starrocks-\S+) ([0-9a-f]{64}) ([0-9a-f]{64})$/.exec(line) ?? [];
@@ -104,30 +104,30 @@ const changingIn = (text: string, process: string): readonly string[] =>
     ?.slice(process.length + 1)
     .split(',') ?? [];
 
-export const confOf = (text: string): [string, string | null] => {
+export const parseConfFact = (text: string): [string, string | null] => {
   const [name = '', ...lines] = text.split('\n');
   const conf = lines.join('\n');
   return [name, conf.trim() === '' ? null : conf];
 };
 
 /** Adds the container's conf file, and the data folders that follow from it. */
-export function withConf(hand: HandMade, conf: string | null): HandMade {
+export function withConfFile(hand: HandMadeContainer, conf: string | null): HandMadeContainer {
   if (conf === null) return hand;
   const kind = hand.service === 'starrocks-fe' ? 'fe' : 'be';
-  const values = confAsRead(kind, conf, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...hand.env });
-  return { ...hand, conf, data: dataFolders(kind, values, hand.mounts) };
+  const values = parseHandWrittenConf(kind, conf, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...hand.env });
+  return { ...hand, conf, data: handMadeDataFolders(kind, values, hand.mounts) };
 }
 
-export interface Seen {
+export interface InspectedContainer {
   readonly id: string;
   readonly pid: number;
   /** The cluster's name; '' if this tool has neither created nor adopted the container. */
   readonly cluster: string;
   readonly container: Container;
-  readonly hand: HandMade | null;
+  readonly hand: HandMadeContainer | null;
 }
 
-export function inspectedContainers(
+export function parseInspectedContainers(
   text: string | null,
   adopted: ReadonlyMap<string, Adopted>,
   ofImages: ReadonlyMap<string, ReadonlySet<string>>,
@@ -135,14 +135,18 @@ export function inspectedContainers(
     settled = [],
     declined = [],
     changing = '',
-  }: { readonly settled?: readonly Settled[]; readonly declined?: readonly Settled[]; readonly changing?: string } = {},
-): Seen[] {
-  return (json<Inspected[]>(text) ?? []).map(one => {
+  }: {
+    readonly settled?: readonly LiveDigestRecord[];
+    readonly declined?: readonly LiveDigestRecord[];
+    readonly changing?: string;
+  } = {},
+): InspectedContainer[] {
+  return (parseJsonOrNull<Inspected[]>(text) ?? []).map(one => {
     const labels = one.Config.Labels ?? {};
     const taken = labels['starrocks-ha.cluster'] === undefined ? adopted.get(one.Id) : undefined;
     const service = labels['starrocks-ha.service'] ?? taken?.service ?? '';
     const label = labels['starrocks-ha.digest'] ?? taken?.digest ?? '';
-    const digestOf = (lines: readonly Settled[]) =>
+    const digestOf = (lines: readonly LiveDigestRecord[]) =>
       lines.find(line => line.service === service && line.label === label)?.digest;
     const declines = digestOf(declined);
     const changes = changingIn(changing, `${service} ${one.State.StartedAt}`);
@@ -179,7 +183,7 @@ function handMade(
   one: Inspected,
   mounts: Readonly<Record<string, string>>,
   ofImage: ReadonlySet<string> = new Set(),
-): HandMade | null {
+): HandMadeContainer | null {
   const service = one.Name?.replace(/^\//, '') ?? '';
   if (!/^starrocks-(fe|cn|be(-\d+)?)$/.test(service)) return null;
   const env = (one.Config.Env ?? []).map(entry => {
@@ -208,7 +212,9 @@ function handMade(
 }
 
 /** Docker has two forms of a CPU limit: billionths of a CPU, or microseconds of each period (0.1 s by default). */
-function limitsOf(config: Inspected['HostConfig'] = {}): Pick<HandMade, 'cpus' | 'cpuset' | 'memory_nodes' | 'limits'> {
+function limitsOf(
+  config: Inspected['HostConfig'] = {},
+): Pick<HandMadeContainer, 'cpus' | 'cpuset' | 'memory_nodes' | 'limits'> {
   const { NanoCpus = 0, CpuQuota = 0, CpuPeriod = 0, CpusetCpus = '', CpusetMems = '', Ulimits } = config;
   const cpus = NanoCpus > 0 ? NanoCpus / 1e9 : CpuQuota / (CpuPeriod || 100_000);
   const limits = (Ulimits ?? []).flatMap(({ Name, Hard }) =>
@@ -235,9 +241,9 @@ interface Listed {
 const isListed = (one: Partial<Listed> | null): one is Listed =>
   one !== null && [one.ID, one.Names, one.Image, one.Command, one.Labels].every(value => typeof value === 'string');
 
-export function strangeContainers(text: string, cluster: string, own: ReadonlySet<string>): string[] {
+export function foreignContainers(text: string, cluster: string, own: ReadonlySet<string>): string[] {
   return text.split('\n').flatMap(line => {
-    const one = json<Partial<Listed>>(line);
+    const one = parseJsonOrNull<Partial<Listed>>(line);
     if (!isListed(one) || own.has(one.ID)) return [];
     if (one.Labels.split(',').includes(`starrocks-ha.cluster=${cluster}`)) return [];
     const starrocks =

@@ -1,5 +1,5 @@
 /** Returns null for invalid JSON, because a replacement for docker may print anything. */
-export function json<T>(text: string | null): T | null {
+export function parseJsonOrNull<T>(text: string | null): T | null {
   if (text === null) return null;
   try {
     return JSON.parse(text) as T;
@@ -12,10 +12,10 @@ export function json<T>(text: string | null): T | null {
  * Returns the `NAME=value` entries that each image sets, by image id.
  * @param text the output of `docker image inspect --format '{{.Id}} {{json .Config.Env}}'`
  */
-export const imageEnv = (text: string): Map<string, ReadonlySet<string>> =>
+export const parseImageEnv = (text: string): Map<string, ReadonlySet<string>> =>
   new Map(
     text.split('\n').flatMap(line => {
       const [, id, entries] = /^(\S+) (\[.*\])$/.exec(line) ?? [];
-      return id === undefined || entries === undefined ? [] : [[id, new Set(json<string[]>(entries))]];
+      return id === undefined || entries === undefined ? [] : [[id, new Set(parseJsonOrNull<string[]>(entries))]];
     }),
   );

@@ -121,18 +121,18 @@ const CAUSES: readonly Cause[] = [
   },
 ];
 
-const LINES = 12;
+const DETAIL_LINES = 12;
 
 /**
  * Returns the error for a failed command of the user. Its output could be anything, so no known cause is looked for.
  */
-export const commandFailed = ({ address }: CompiledHost, code: number, output: string): DeployError =>
+export const userCommandError = ({ address }: CompiledHost, code: number, output: string): DeployError =>
   new DeployError({
     code: 'E_COMMAND',
     host: address,
     message: `Your command failed on ${address} with exit code ${code}, so the machine does not reboot.`,
     hint: 'Read its last lines, fix the cause, and run this again: it goes on with the machines that are left.',
-    detail: output.trimEnd().split('\n').slice(-LINES),
+    detail: output.trimEnd().split('\n').slice(-DETAIL_LINES),
   });
 
 /**
@@ -140,13 +140,13 @@ export const commandFailed = ({ address }: CompiledHost, code: number, output: s
  * @param step what the machine was doing: `starting starrocks-fe`
  * @param output what the operation printed, secrets already redacted
  */
-export function explainFailure(host: CompiledHost, step: string, output: string): DeployError {
+export function operationError(host: CompiledHost, step: string, output: string): DeployError {
   const lines = output
     .trim()
     .split('\n')
     .filter(line => line.trim() !== '');
   const cause = CAUSES.find(one => one.sign.test(output));
-  const detail = lines.slice(-LINES);
+  const detail = lines.slice(-DETAIL_LINES);
   if (cause !== undefined) {
     return new DeployError({
       code: cause.code,

@@ -1,15 +1,15 @@
 import type { Duplex, Readable } from 'node:stream';
 import { DeployError } from '../error.ts';
-import { connectionLost } from '../ssh/connect.ts';
+import { connectionLostError } from '../ssh/connect.ts';
 
 /** A request to session.sh: an operation with its arguments and its standard input. */
-export interface Request {
+export interface SessionRequest {
   readonly op: string;
   readonly words: readonly string[];
   readonly payload?: Buffer;
 }
 
-export interface Answer {
+export interface SessionResponse {
   readonly code: number;
   readonly output: Buffer;
 }
@@ -17,13 +17,13 @@ export interface Answer {
 const PING_MS = 10_000;
 /** How long the shell gets to exit and release the lock. */
 const RELEASE_MS = 5_000;
-const COMPLAINT_MS = 500;
+const STDERR_WAIT_MS = 500;
 /** Arguments that fit into the header save the shell a second read. */
 const HEADER_BYTES = 2048;
 const ANSWER_HEADER_BYTES = 64;
 const NEWLINE = 10;
 
-function frame({ op, words, payload = Buffer.alloc(0) }: Request): Buffer {
+function frame({ op, words, payload = Buffer.alloc(0) }: SessionRequest): Buffer {
   if (words.some(word => word.includes('\0'))) throw new Error('NUL cannot be part of a request');
   const block = words.map(word => `${escaped(word)}\n`).join('');
   const first = `${op} ${block.length} ${payload.length}\n`;
@@ -40,14 +40,14 @@ const escaped = (word: string): string =>
   );
 
 interface Waiting {
-  readonly resolve: (answer: Answer) => void;
+  readonly resolve: (answer: SessionResponse) => void;
   readonly reject: (error: DeployError) => void;
   readonly what: string;
   readonly seconds: number;
 }
 
 /** Matches answers to requests by their order on one stream. */
-export class Frames {
+export class FrameChannel {
   readonly #stream: Duplex;
   readonly #address: string;
   readonly #nonce: string;
@@ -76,20 +76,20 @@ export class Frames {
       if (stderr.readableEnded || stderr.destroyed) return this.#end();
       // The shell's last error message may still be on its way: wait for it, but not for long.
       for (const event of ['end', 'close']) stderr.once(event, () => this.#end());
-      setTimeout(() => this.#end(), COMPLAINT_MS);
+      setTimeout(() => this.#end(), STDERR_WAIT_MS);
     };
     // Without this handler, a connection that is cut during a write would end the process.
     stream.on('error', over);
     stream.once('end', over).once('close', over);
   }
 
-  ask(request: Request, what: string, seconds: number): Promise<Answer> {
+  ask(request: SessionRequest, what: string, seconds: number): Promise<SessionResponse> {
     if (this.#over) return Promise.reject(this.#lost(what));
     this.#stream.write(frame(request));
     return this.answer(what, seconds);
   }
 
-  answer(what: string, seconds: number): Promise<Answer> {
+  answer(what: string, seconds: number): Promise<SessionResponse> {
     if (this.#over) return Promise.reject(this.#lost(what));
     return new Promise((resolve, reject) => {
       this.#waiting.push({ resolve, reject, what, seconds });
@@ -161,7 +161,7 @@ export class Frames {
 
   #lost(what: string): DeployError {
     const said = this.#complaints.trim();
-    const error = connectionLost(this.#address, what);
+    const error = connectionLostError(this.#address, what);
     return said === '' ? error : new DeployError({ ...error.problem, detail: said.split('\n') });
   }
 }

@@ -1,9 +1,9 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { quote } from '../ssh/quote.ts';
+import { shellQuote } from '../ssh/quote.ts';
 import historyScript from './history.sh';
 
 export const historyCommand = (host: CompiledHost): string =>
-  ['sh', '-c', quote(historyScript), 'sh', quote(host.deploy_dir)].join(' ');
+  ['sh', '-c', shellQuote(historyScript), 'sh', shellQuote(host.deploy_dir)].join(' ');
 
 /** Returns the text of each run record, newest first. Skips any output of the login shell. */
 export function parseHistory(stdout: string): string[] {

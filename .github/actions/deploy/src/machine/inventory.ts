@@ -1,11 +1,11 @@
-import { quote } from '../ssh/quote.ts';
-import { containerIds } from './container-ids.ts';
-import { imageEnv, json } from './docker-output.ts';
+import { shellQuote } from '../ssh/quote.ts';
+import { containerIdsInCgroups } from './container-ids.ts';
+import { parseImageEnv, parseJsonOrNull } from './docker-output.ts';
 import inventoryScript from './inventory.sh';
-import type { ContainerSeen, MachineSeen, RunningNode } from './machine-seen.ts';
-import { parseProbe, probeCommand, type Question } from './probe.ts';
+import type { InventoryContainer, MachineInventory, RunningNode } from './machine-seen.ts';
+import { type ProbeQuestion, parseProbe, probeCommand } from './probe.ts';
 
-const machine = (address: string): Question[] => [{ kind: 'machine', address, folder: '/' }];
+const machineQuestions = (address: string): ProbeQuestion[] => [{ kind: 'machine', address, folder: '/' }];
 
 /**
  * Runs both scripts as root if the user may, because only root sees the processes of others. `$0` is a script, so that
@@ -16,14 +16,16 @@ const AS_ROOT =
 
 /** Returns the read-only command that lists the StarRocks processes on the machine with this address. */
 export const inventoryCommand = (address: string): string =>
-  ['sh', '-c', quote(AS_ROOT), quote(`${probeCommand(machine(address))}\n${inventoryScript}`)].join(' ');
+  ['sh', '-c', shellQuote(AS_ROOT), shellQuote(`${probeCommand(machineQuestions(address))}\n${inventoryScript}`)].join(
+    ' ',
+  );
 
 /**
  * Reads the answer of `inventoryCommand`.
  * @returns null if it is incomplete
  * @throws DeployError E_PROBE if the machine's facts are incomplete
  */
-export function parseInventory(address: string, stdout: string): MachineSeen | null {
+export function parseInventory(address: string, stdout: string): MachineInventory | null {
   const at = stdout.lastIndexOf(`\nbegin ${Buffer.from('starrocks-ha\n').toString('base64')}`);
   const lines = stdout
     .slice(Math.max(0, at + 1))
@@ -34,18 +36,18 @@ export function parseInventory(address: string, stdout: string): MachineSeen | n
     });
   if (at < 0 || lines.at(-1)?.name !== 'end') return null;
   const one = (name: string): string => lines.find(line => line.name === name)?.text.trim() ?? '';
-  const containers = containersOf(one('inspected'), imageEnv(one('images')));
+  const containers = containersOf(one('inspected'), parseImageEnv(one('images')));
   const nodes = lines.flatMap(({ name, text }, index) => {
     if (name !== 'node') return [];
     const next = lines.slice(index + 1);
     const end = next.findIndex(line => line.name === 'node');
     const own = end < 0 ? next : next.slice(0, end);
     // Processes in containers are listed a second time without their container: skip those entries.
-    if (/^container $/m.test(text) && containerIds(text).length > 0) return [];
+    if (/^container $/m.test(text) && containerIdsInCgroups(text).length > 0) return [];
     return [nodeOf(text, own, containers)];
   });
   return {
-    facts: parseProbe(machine(address), stdout.slice(0, at)).machine,
+    facts: parseProbe(machineQuestions(address), stdout.slice(0, at)).machine,
     nodes,
     root: one('user') === '0',
   };
@@ -54,7 +56,7 @@ export function parseInventory(address: string, stdout: string): MachineSeen | n
 function nodeOf(
   text: string,
   own: readonly { readonly name: string; readonly text: string }[],
-  containers: ReadonlyMap<string, ContainerSeen>,
+  containers: ReadonlyMap<string, InventoryContainer>,
 ): RunningNode {
   const value = (key: string): string => new RegExp(`^${key}\\s(.*)$`, 'm').exec(text)?.[1]?.trim() ?? '';
   const [free = Number.NaN, total = Number.NaN] = value('meta_space').split(' ').map(Number);
@@ -94,21 +96,26 @@ interface Inspected {
   readonly Mounts?: readonly { readonly Source: string; readonly Destination: string }[];
 }
 
-function containersOf(text: string, ofImages: ReadonlyMap<string, ReadonlySet<string>>): Map<string, ContainerSeen> {
+function containersOf(
+  text: string,
+  ofImages: ReadonlyMap<string, ReadonlySet<string>>,
+): Map<string, InventoryContainer> {
   return new Map(
-    (json<readonly Inspected[]>(text) ?? []).map(({ Id, Image, Name = '', Config, HostConfig, Mounts = [] }) => [
-      Id,
-      {
-        name: Name.replace(/^\//, ''),
-        image: Config.Image,
-        network: HostConfig?.NetworkMode ?? '?',
-        mounts: Object.fromEntries(Mounts.map(({ Source, Destination }) => [Destination, Source])),
-        env: pairs((Config.Env ?? []).filter(entry => !ofImages.get(Image)?.has(entry))),
-        extra_hosts: (HostConfig?.ExtraHosts ?? []).flatMap(entry => {
-          const [, host, address] = /^([^:=]+)[:=]\[?(.+?)\]?$/.exec(entry) ?? [];
-          return host === undefined || address === undefined ? [] : [[host, address] as const];
-        }),
-      },
-    ]),
+    (parseJsonOrNull<readonly Inspected[]>(text) ?? []).map(
+      ({ Id, Image, Name = '', Config, HostConfig, Mounts = [] }) => [
+        Id,
+        {
+          name: Name.replace(/^\//, ''),
+          image: Config.Image,
+          network: HostConfig?.NetworkMode ?? '?',
+          mounts: Object.fromEntries(Mounts.map(({ Source, Destination }) => [Destination, Source])),
+          env: pairs((Config.Env ?? []).filter(entry => !ofImages.get(Image)?.has(entry))),
+          extra_hosts: (HostConfig?.ExtraHosts ?? []).flatMap(entry => {
+            const [, host, address] = /^([^:=]+)[:=]\[?(.+?)\]?$/.exec(entry) ?? [];
+            return host === undefined || address === undefined ? [] : [[host, address] as const];
+          }),
+        },
+      ],
+    ),
   );
 }

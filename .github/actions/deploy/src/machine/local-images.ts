@@ -39,7 +39,7 @@ export class LocalImages {
     }
     if (turn === undefined) {
       const { promise: over, resolve: end } = withResolvers();
-      turn = { platform, ready: find(image, platform), over, end, users: 0 };
+      turn = { platform, ready: findOrPull(image, platform), over, end, users: 0 };
       this.#turns.set(image, turn);
     }
     turn.users += 1;
@@ -74,12 +74,12 @@ async function docker(...args: string[]): Promise<{ readonly ok: boolean; readon
   return { ok, said: ok ? stdout.trim() : (stderr.trim().split('\n').at(-1) ?? '') };
 }
 
-async function find(image: string, platform: string | null): Promise<LocalImage> {
-  const before = await inspect(image, platform);
+async function findOrPull(image: string, platform: string | null): Promise<LocalImage> {
+  const before = await inspectLocalImage(image, platform);
   if ('layers' in before) return before;
   const choice = platform === null ? [] : ['--platform', platform];
   const pulled = await docker('pull', '--quiet', ...choice, image);
-  const after = pulled.ok ? await inspect(image, platform) : before;
+  const after = pulled.ok ? await inspectLocalImage(image, platform) : before;
   if ('layers' in after) return after;
   const wanted = platform === null ? '' : ` for ${platform}`;
   const has = after.has === null ? 'does not have it' : `has it for ${after.has} only`;
@@ -99,7 +99,10 @@ const FORMAT = '{{.Os}}/{{.Architecture}} {{json .RootFS.Layers}}';
  * Looks for the image for this platform.
  * @returns the image; or in `has` the platform that Docker has instead, null if it has none
  */
-async function inspect(image: string, platform: string | null): Promise<LocalImage | { readonly has: string | null }> {
+async function inspectLocalImage(
+  image: string,
+  platform: string | null,
+): Promise<LocalImage | { readonly has: string | null }> {
   const { ok, said } = await docker('image', 'inspect', '--format', FORMAT, image);
   if (!ok) return { has: null };
   const [has = '', layers = ''] = said.split(' ');

@@ -1,7 +1,7 @@
 import type { Known } from '../world/world.ts';
 
 /** The StarRocks processes and the basic facts of one machine, read over SSH. */
-export interface MachineSeen {
+export interface MachineInventory {
   /** Answers of probe.sh about the kernel, memory and clock; '?' if the machine could not tell. */
   readonly facts: Readonly<Record<string, string>>;
   /** Every FE, BE and CN that runs there. */
@@ -10,14 +10,14 @@ export interface MachineSeen {
   readonly root: boolean;
 }
 
-export type MachinesSeen = Readonly<Record<string, Known<MachineSeen>>>;
+export type InventoryByAddress = Readonly<Record<string, Known<MachineInventory>>>;
 
 export interface RunningNode {
   readonly kind: 'fe' | 'be' | 'cn';
   /** STARROCKS_HOME, as the process sees it. */
   readonly home: string;
   /** null for a process outside of containers. */
-  readonly container: ContainerSeen | null;
+  readonly container: InventoryContainer | null;
   /** The systemd unit that started it; '' if there is none. */
   readonly unit: string;
   /** Text of fe.conf, be.conf or cn.conf; null if it could not be read. */
@@ -33,7 +33,7 @@ export interface RunningNode {
   readonly meta: { readonly path: string; readonly free: number; readonly total: number } | null;
 }
 
-export interface ContainerSeen {
+export interface InventoryContainer {
   readonly name: string;
   readonly image: string;
   /** `host`, or a network's name. */

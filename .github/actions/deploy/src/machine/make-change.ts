@@ -1,15 +1,15 @@
-import { type Change, SETTINGS_FILE } from '../conditions/fix.ts';
-import { quote } from '../ssh/quote.ts';
-import { shortScript } from '../ssh/short-script.ts';
+import { type MachineChange, SYSCTL_FILE } from '../conditions/fix.ts';
+import { shellQuote } from '../ssh/quote.ts';
+import { minifyScript } from '../ssh/short-script.ts';
 import makeChangeScript from './make-change.sh';
 
 /** The name under which the script runs, so that people find it among the processes of a machine. */
-export const MAKES_CHANGE = 'starrocks-ha-change';
+export const CHANGE_SCRIPT_NAME = 'starrocks-ha-change';
 
-function words(change: Change): readonly string[] {
+function words(change: MachineChange): readonly string[] {
   switch (change.kind) {
     case 'setting':
-      return ['setting', SETTINGS_FILE, change.name, change.value];
+      return ['setting', SYSCTL_FILE, change.name, change.value];
     case 'write':
     case 'add':
       return [change.kind, change.path, ...change.lines];
@@ -20,5 +20,7 @@ function words(change: Change): readonly string[] {
 }
 
 /** Returns the command that applies one fix to a machine. The script is constant; values are passed as arguments. */
-export const makeChangeCommand = (change: Change): string =>
-  ['sh', '-c', quote(shortScript(makeChangeScript)), MAKES_CHANGE, ...words(change).map(quote)].join(' ');
+export const makeChangeCommand = (change: MachineChange): string =>
+  ['sh', '-c', shellQuote(minifyScript(makeChangeScript)), CHANGE_SCRIPT_NAME, ...words(change).map(shellQuote)].join(
+    ' ',
+  );

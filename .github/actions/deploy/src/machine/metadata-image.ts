@@ -1,16 +1,16 @@
 import { PassThrough, Readable, Writable } from 'node:stream';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../error.ts';
-import type { LongConnection } from '../ssh/connect.ts';
-import { quote } from '../ssh/quote.ts';
-import { shortScript } from '../ssh/short-script.ts';
+import type { StreamingConnection } from '../ssh/connect.ts';
+import { shellQuote } from '../ssh/quote.ts';
+import { minifyScript } from '../ssh/short-script.ts';
 import script from './metadata-image.sh';
 import { feFolder } from './requests.ts';
 
 /** A machine with an FE, and the connection to it. */
 export interface FeMachine {
   readonly host: CompiledHost;
-  readonly connection: Pick<LongConnection, 'attach'>;
+  readonly connection: Pick<StreamingConnection, 'attach'>;
 }
 
 /** Marks the start of the archive, because the login shell may print text before it. */
@@ -21,9 +21,13 @@ const FIRST_LINE = Buffer.from('\nstarrocks-ha image\n');
  * @param number the image's number, from an observation
  * @throws DeployError, at the latest after the last byte, if the archive is incomplete
  */
-export async function* readImage(machine: FeMachine, number: number): AsyncGenerator<Buffer> {
+export async function* readMetadataImage(machine: FeMachine, number: number): AsyncGenerator<Buffer> {
   const output = new PassThrough();
-  const { input, succeeded } = await started(machine, ['read', feFolder(machine.host, 'meta'), `${number}`], output);
+  const { input, succeeded } = await startScript(
+    machine,
+    ['read', feFolder(machine.host, 'meta'), `${number}`],
+    output,
+  );
   const end = () => output.end();
   succeeded.then(end, end);
   let before: Buffer | null = Buffer.alloc(0);
@@ -44,14 +48,19 @@ export async function* readImage(machine: FeMachine, number: number): AsyncGener
 }
 
 /** Returns the folder for the metadata image of a backup: next to the FE's metadata, where no container mounts it. */
-export const imageFolder = (host: CompiledHost, backup: string): string => `${feFolder(host, 'meta')}.backup-${backup}`;
+export const restoredMetadataFolder = (host: CompiledHost, backup: string): string =>
+  `${feFolder(host, 'meta')}.backup-${backup}`;
 
 /**
  * Unpacks an archive from `readMetadataImage` into a new folder, which gets its final name only when it is complete.
  * @throws DeployError, or any error from reading the archive
  */
-export async function writeImage(machine: FeMachine, folder: string, archive: AsyncIterable<Buffer>): Promise<void> {
-  const { input, succeeded } = await started(machine, ['write', folder], new PassThrough().resume());
+export async function writeMetadataImage(
+  machine: FeMachine,
+  folder: string,
+  archive: AsyncIterable<Buffer>,
+): Promise<void> {
+  const { input, succeeded } = await startScript(machine, ['write', folder], new PassThrough().resume());
   const source = Readable.from(archive);
   try {
     source.pipe(input);
@@ -65,7 +74,7 @@ export async function writeImage(machine: FeMachine, folder: string, archive: As
   }
 }
 
-async function started(
+async function startScript(
   { host, connection }: FeMachine,
   words: readonly string[],
   stdout: Writable,
@@ -77,8 +86,11 @@ async function started(
       done();
     },
   });
-  const command = ['sh', '-c', quote(shortScript(script)), 'sh', ...words.map(quote)].join(' ');
-  const { input, over } = await connection.attach(`${host.ssh.sudo ? 'sudo -n ' : ''}${command}`, { stdout, stderr });
+  const command = ['sh', '-c', shellQuote(minifyScript(script)), 'sh', ...words.map(shellQuote)].join(' ');
+  const { input, exitCode: over } = await connection.attach(`${host.ssh.sudo ? 'sudo -n ' : ''}${command}`, {
+    stdout,
+    stderr,
+  });
   const succeeded = over.then(code => {
     if (code === 0) return;
     throw new DeployError({

@@ -3,7 +3,7 @@
  * @param mounts path on the machine by path in the container
  * @returns null if the path is in the container's own layer
  */
-export function mountedAt(path: string, mounts: Readonly<Record<string, string>>): string | null {
+export function hostPathOf(path: string, mounts: Readonly<Record<string, string>>): string | null {
   const [target] = Object.keys(mounts)
     .filter(one => path === one || path.startsWith(`${one}/`))
     .sort((a, b) => b.length - a.length);

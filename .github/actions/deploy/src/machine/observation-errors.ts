@@ -1,15 +1,15 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../error.ts';
-import { becomeRoot } from '../world/not-root.ts';
+import { becomeRootHint } from '../world/not-root.ts';
 
-export interface Answer {
+export interface ObserveOutput {
   /** A session sends bytes; a single command prints base64 text. */
   readonly stdout: string | Buffer;
   readonly stderr: string;
   readonly code: number | null;
 }
 
-export const unreadableClock = ({ address }: CompiledHost, said: string): DeployError =>
+export const unreadableClockError = ({ address }: CompiledHost, said: string): DeployError =>
   new DeployError({
     code: 'E_OBSERVE',
     host: address,
@@ -22,7 +22,7 @@ export const unreadableClock = ({ address }: CompiledHost, said: string): Deploy
 const CSH =
   /endif not found|Unmatched ['"]|Missing }|Badly placed|Event not found|Undefined variable|Illegal variable/i;
 
-export function cut(host: CompiledHost, { stderr, code }: Answer): DeployError {
+export function incompleteObservationError(host: CompiledHost, { stderr, code }: ObserveOutput): DeployError {
   const said = stderr.trim().split('\n').at(-1)?.slice(0, 300) ?? '';
   if (/^sudo:|\bsudo: (command )?not found/m.test(stderr)) {
     return new DeployError({
@@ -51,7 +51,7 @@ export function cut(host: CompiledHost, { stderr, code }: Answer): DeployError {
   });
 }
 
-export const withoutTools = ({ address }: CompiledHost, lacking: readonly string[]): DeployError =>
+export const missingToolsError = ({ address }: CompiledHost, lacking: readonly string[]): DeployError =>
   new DeployError({
     code: 'E_TOOLS',
     host: address,
@@ -60,11 +60,11 @@ export const withoutTools = ({ address }: CompiledHost, lacking: readonly string
     hint: 'Install coreutils, findutils, grep, sed, an awk, tar and util-linux on that machine.',
   });
 
-export const unseenData = (host: CompiledHost, paths: readonly string[]): DeployError =>
+export const unreadableDataError = (host: CompiledHost, paths: readonly string[]): DeployError =>
   new DeployError({
     code: 'E_PERMISSION',
     host: host.address,
     step: 'observe',
     message: `The user ${host.ssh.user} may not look into ${paths.join(', ')} on ${host.address}, so its contents are unknown.`,
-    hint: `To be root there, ${becomeRoot(host)}.`,
+    hint: `To be root there, ${becomeRootHint(host)}.`,
   });

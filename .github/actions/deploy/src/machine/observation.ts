@@ -1,66 +1,79 @@
 import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { quote } from '../ssh/quote.ts';
+import { shellQuote } from '../ssh/quote.ts';
 import { DEFINITION_FILES } from '../world/changed-definitions.ts';
-import { isConf } from '../world/changed-settings.ts';
-import { containersOf, openedPorts, servicesOf } from '../world/place.ts';
-import { type HostWorld, type LockOwner, type Marker, unknown } from '../world/world.ts';
-import { chunks } from './chunks.ts';
+import { isKeyValueFile } from '../world/changed-settings.ts';
+import { allServicesOf, nodeServicesOf, openedPorts } from '../world/place.ts';
+import { type DeployMarker, type LockOwner, type ObservedMachine, unknown } from '../world/world.ts';
+import { groupLines } from './chunks.ts';
 import {
-  adoptedOf,
-  confOf,
-  dockerOf,
-  inspectedContainers,
-  settledOf,
-  strangeContainers,
-  withConf,
+  foreignContainers,
+  parseAdoptedContainers,
+  parseConfFact,
+  parseDockerStatus,
+  parseInspectedContainers,
+  parseLiveDigestRecords,
+  withConfFile,
 } from './docker-inspect.ts';
-import { imageEnv, json } from './docker-output.ts';
-import { type Answer, cut, unreadableClock, unseenData, withoutTools } from './observation-errors.ts';
+import { parseImageEnv, parseJsonOrNull } from './docker-output.ts';
+import {
+  incompleteObservationError,
+  missingToolsError,
+  type ObserveOutput,
+  unreadableClockError,
+  unreadableDataError,
+} from './observation-errors.ts';
 import observeScript from './observe.sh';
-import { listenersOf, strangeProcesses } from './processes.ts';
-import { beOf, copiesOf, disksOf, feOf } from './stored-data.ts';
+import { foreignProcesses, parseListeners } from './processes.ts';
+import { parseBeData, parseDataCopies, parseDisks, parseFeData } from './stored-data.ts';
 import { isThisMachine } from './this-machine.ts';
-import { unfitDocker } from './unfit-docker.ts';
+import { whyDockerIsUnfit } from './unfit-docker.ts';
 
-const of = (folders: readonly { readonly use: string; readonly host: string }[], use: string): string[] =>
+const foldersFor = (folders: readonly { readonly use: string; readonly host: string }[], use: string): string[] =>
   folders.filter(folder => folder.use === use).map(folder => folder.host);
 
 /** state/ folder of a service: `state/fe`, `state/be`, `state/be-1` … */
 export const stateFolder = (host: CompiledHost, name: ServiceName): string =>
   `${host.deploy_dir}/state/${name.replace('starrocks-', '')}`;
 
-/** The folder is next to where an FE's metadata would be (`feSources` in the compiler). */
+/** The folder is next to where an FE's metadata would be (`feMountSources` in the compiler). */
 const stateCopyWithoutFe = ({ deploy_dir, fe_meta }: CompiledHost): string =>
   fe_meta === undefined ? `${deploy_dir}/data/fe/state` : `${fe_meta}.state`;
 
 /** Facts that do not change within a run, so that later observations need not ask again. */
-export type SeenBefore = Pick<HostWorld, 'docker' | 'images'>;
+export type CachedMachineFacts = Pick<ObservedMachine, 'docker' | 'images'>;
 
-export const NOTHING_SEEN: SeenBefore = { docker: unknown('it was not asked yet'), images: {} };
+export const NO_CACHED_FACTS: CachedMachineFacts = { docker: unknown('it was not asked yet'), images: {} };
 
 /** Arguments of observe.sh for one host. */
-export function observeArguments(host: CompiledHost, before: SeenBefore): string[] {
-  const services = servicesOf(host);
-  const containers = containersOf(host);
+export function observeArguments(host: CompiledHost, before: CachedMachineFacts): string[] {
+  const services = nodeServicesOf(host);
+  const containers = allServicesOf(host);
   const one = (folders: string[]): string => folders[0] ?? '';
   const disks = new Set([
     host.deploy_dir,
-    ...services.flatMap(({ folders }) => [...of(folders, 'meta'), ...of(folders, 'storage')]),
+    ...services.flatMap(({ folders }) => [...foldersFor(folders, 'meta'), ...foldersFor(folders, 'storage')]),
   ]);
   return [
     host.deploy_dir,
     ...(before.docker.known ? ['again'] : []),
     'fe',
     // Check machines without an FE too: metadata from an earlier FE forbids founding a cluster there.
-    host.fe === null ? (host.fe_meta ?? `${host.deploy_dir}/data/fe/meta`) : one(of(host.fe.folders, 'meta')),
+    host.fe === null ? (host.fe_meta ?? `${host.deploy_dir}/data/fe/meta`) : one(foldersFor(host.fe.folders, 'meta')),
     stateFolder(host, 'starrocks-fe'),
-    host.fe === null ? stateCopyWithoutFe(host) : one(of(host.fe.folders, 'state-copy')),
+    host.fe === null ? stateCopyWithoutFe(host) : one(foldersFor(host.fe.folders, 'state-copy')),
     ...host.be.flatMap(({ name, folders }) => {
-      const storage = of(folders, 'storage');
-      return ['be', name, stateFolder(host, name), one(of(folders, 'state-copy')), String(storage.length), ...storage];
+      const storage = foldersFor(folders, 'storage');
+      return [
+        'be',
+        name,
+        stateFolder(host, name),
+        one(foldersFor(folders, 'state-copy')),
+        String(storage.length),
+        ...storage,
+      ];
     }),
     ...host.files.flatMap(({ path, service, sha256 }) =>
-      (service !== null && isConf(path)) || DEFINITION_FILES.includes(path) ? ['conf', path, sha256] : [],
+      (service !== null && isKeyValueFile(path)) || DEFINITION_FILES.includes(path) ? ['conf', path, sha256] : [],
     ),
     ...containers.flatMap(service => Object.values(openedPorts(service)).flatMap(port => ['port', String(port)])),
     ...[...new Set(containers.map(({ image }) => image))].flatMap(image =>
@@ -76,9 +89,9 @@ export const observeCommand = (host: CompiledHost): string =>
     ...(host.ssh.sudo ? ['sudo', '-n'] : []),
     'sh',
     '-c',
-    quote(observeScript),
+    shellQuote(observeScript),
     'sh',
-    ...observeArguments(host, NOTHING_SEEN).map(quote),
+    ...observeArguments(host, NO_CACHED_FACTS).map(shellQuote),
   ].join(' ');
 
 /**
@@ -90,31 +103,35 @@ export const observeCommand = (host: CompiledHost): string =>
 export function parseObservation(
   host: CompiledHost,
   cluster: ClusterJson,
-  answer: Answer,
+  answer: ObserveOutput,
   asked: number,
-  before: SeenBefore = NOTHING_SEEN,
-): HostWorld {
+  before: CachedMachineFacts = NO_CACHED_FACTS,
+): ObservedMachine {
   const facts = factsOf(answer.stdout);
-  if (facts.at(-1)?.name !== 'end') throw cut(host, answer);
+  if (facts.at(-1)?.name !== 'end') throw incompleteObservationError(host, answer);
   const found = (name: string): string | null => facts.find(fact => fact.name === name)?.text ?? null;
   const text = (name: string): string => found(name) ?? '';
   const all = (name: string): string[] => facts.filter(fact => fact.name === name).map(fact => fact.text);
   const lacking = all('lacking');
-  if (lacking.length > 0) throw withoutTools(host, lacking);
+  if (lacking.length > 0) throw missingToolsError(host, lacking);
   const unseen = all('unseen');
-  if (unseen.length > 0) throw unseenData(host, [...new Set(unseen)]);
-  const adopted = adoptedOf(text('adopted'), cluster.cluster);
-  const inspected = inspectedContainers(found('inspected'), adopted, imageEnv(text('image-env')), {
-    ...{ settled: settledOf(text('live')), declined: settledOf(text('declined')), changing: text('changing') },
+  if (unseen.length > 0) throw unreadableDataError(host, [...new Set(unseen)]);
+  const adopted = parseAdoptedContainers(text('adopted'), cluster.cluster);
+  const inspected = parseInspectedContainers(found('inspected'), adopted, parseImageEnv(text('image-env')), {
+    ...{
+      settled: parseLiveDigestRecords(text('live')),
+      declined: parseLiveDigestRecords(text('declined')),
+      changing: text('changing'),
+    },
   });
   const containers = inspected.filter(({ cluster: name }) => name === cluster.cluster);
-  const unfit = unfitDocker(host, {
+  const unfit = whyDockerIsUnfit(host, {
     info: text('docker-info'),
     hostname: text('hostname'),
     endpoint: text('docker-host'),
     proven: inspected.some(({ container }) => !container.started_at.startsWith('0')),
   });
-  const confs = new Map(all('conf').map(confOf));
+  const confs = new Map(all('conf').map(parseConfFact));
   // A hand-made container may have the name of our service: its ports then count as the service's, not as a stranger's.
   const pids = new Map(
     inspected.flatMap(({ pid, id, cluster: name, container, hand }) => {
@@ -123,35 +140,35 @@ export function parseObservation(
     }),
   );
   const [memory, clock = ''] = text('machine').split('\n');
-  if (!/^\d{9,11}$/.test(clock)) throw unreadableClock(host, clock);
+  if (!/^\d{9,11}$/.test(clock)) throw unreadableClockError(host, clock);
   return {
     clock_skew_ms: skew(Number(clock) * 1000, asked, Date.now()),
-    docker: dockerOf(found('docker'), found('docker-error'), before.docker, unfit),
+    docker: parseDockerStatus(found('docker'), found('docker-error'), before.docker, unfit),
     marker: markerOf(found('marker')),
     files: asCompiled(filesOf(text('files')), text('definitions')),
-    ...(found('text') !== null && { texts: Object.fromEntries(all('text').map(named)) }),
+    ...(found('text') !== null && { texts: Object.fromEntries(all('text').map(splitNamedFact)) }),
     ...(found('left') !== null && { left_unseen: lines(text('left')).map(note => note.split(' ')[0] ?? '') }),
     staged: text('staged')
       .split('\n')
       .filter(name => /^[0-9a-f]{64}$/.test(name)),
     containers: containers.map(({ container }) => container),
     by_hand: inspected.flatMap(({ cluster: name, hand }) =>
-      name === '' && hand !== null ? [withConf(hand, confs.get(hand.service) ?? null)] : [],
+      name === '' && hand !== null ? [withConfFile(hand, confs.get(hand.service) ?? null)] : [],
     ),
     strangers: [
-      ...strangeContainers(text('containers'), cluster.cluster, new Set(containers.map(({ id }) => id))),
-      ...strangeProcesses(text('starrocks'), pids),
+      ...foreignContainers(text('containers'), cluster.cluster, new Set(containers.map(({ id }) => id))),
+      ...foreignProcesses(text('starrocks'), pids),
     ],
     vacant: lines(text('vacant')),
-    ...copiesOf(text('copies'), Number(clock)),
+    ...parseDataCopies(text('copies'), Number(clock)),
     ...(found('taken') !== null && { taken: lines(text('taken')) }),
     ...(found('brought') !== null && { brought: lines(text('brought')) }),
     ...(found('unmounted') !== null && { unmounted: lines(text('unmounted')) }),
-    fe: feOf(text('fe')),
-    be: Object.fromEntries(all('be').map(fact => beOf(fact, host))),
-    listeners: listenersOf(host, text('listening'), text('holders'), pids),
+    fe: parseFeData(text('fe')),
+    be: Object.fromEntries(all('be').map(fact => parseBeData(fact, host))),
+    listeners: parseListeners(host, text('listening'), text('holders'), pids),
     ...keepalivedOf(text('keepalived')),
-    disks: disksOf(text('disks'), text('df')),
+    disks: parseDisks(text('disks'), text('df')),
     memory: Number(memory) * 1024,
     images: { ...before.images, ...imagesOf(text('images')) },
     lock: found('lock') === null ? null : lockOf(text('lock')),
@@ -164,7 +181,7 @@ export function parseObservation(
 const lines = (text: string): string[] => text.split('\n').filter(line => line !== '');
 
 /** @param text the address, `ready` or `waits`, and `holds` if the machine has the address */
-function keepalivedOf(text: string): Pick<HostWorld, 'keepalived'> {
+function keepalivedOf(text: string): Pick<ObservedMachine, 'keepalived'> {
   const [address = '', state, holds] = text.split(' ');
   return address === '' ? {} : { keepalived: { address, ready: state === 'ready', holds: holds === 'holds' } };
 }
@@ -175,7 +192,7 @@ const DAY_SECONDS = 86_400;
  * @param text `due` and the boot id when the reboot was planned, or `done` and the time; then the current boot id
  * @param clock the machine's time, in seconds
  */
-function rebootOf(text: string, clock: number): Pick<HostWorld, 'reboot'> {
+function rebootOf(text: string, clock: number): Pick<ObservedMachine, 'reboot'> {
   const [word, value, boot] = text.split(' ');
   if (word === 'due') return { reboot: value === boot ? 'due' : 'back' };
   return word === 'done' && clock - Number(value) < DAY_SECONDS ? { reboot: 'done' } : {};
@@ -194,14 +211,14 @@ const NEWLINE = 10;
 const SEEN = '\nseen\n';
 
 /** Takes the last match, because a login shell may print a similar line before the answer. */
-function encoded(stdout: string): Buffer {
+function decodeAnswer(stdout: string): Buffer {
   const [, base64 = ''] = [...stdout.matchAll(/^seen ([A-Za-z0-9+/]+={0,2})$/gm)].at(-1) ?? [];
   return Buffer.from(base64, 'base64');
 }
 
 /** Stops at the first fact that is cut off. */
 function factsOf(stdout: string | Buffer): { name: string; text: string }[] {
-  const bytes = typeof stdout === 'string' ? encoded(stdout) : stdout.subarray(stdout.indexOf(SEEN) + SEEN.length);
+  const bytes = typeof stdout === 'string' ? decodeAnswer(stdout) : stdout.subarray(stdout.indexOf(SEEN) + SEEN.length);
   const facts: { name: string; text: string }[] = [];
   for (let at = 0; at < bytes.length; ) {
     const head = bytes.indexOf(NEWLINE, at);
@@ -215,10 +232,10 @@ function factsOf(stdout: string | Buffer): { name: string; text: string }[] {
 }
 
 /** Accepts any JSON, because another version or a person may have written the file. */
-function markerOf(text: string | null): Marker | null {
-  const found = json<Record<string, unknown>>(text);
+function markerOf(text: string | null): DeployMarker | null {
+  const found = parseJsonOrNull<Record<string, unknown>>(text);
   if (found === null || typeof found !== 'object') return null;
-  const value = (key: keyof Marker): string => (typeof found[key] === 'string' ? found[key] : '');
+  const value = (key: keyof DeployMarker): string => (typeof found[key] === 'string' ? found[key] : '');
   return {
     cluster: value('cluster'),
     repository: value('repository'),
@@ -237,7 +254,7 @@ const filesOf = (text: string): Record<string, string> =>
   );
 
 /** Splits a fact whose first line is a name. */
-const named = (text: string): [string, string] => {
+const splitNamedFact = (text: string): [string, string] => {
   const [name = ''] = text.split('\n', 1);
   return [name, text.slice(name.length + 1)];
 };
@@ -256,10 +273,16 @@ function asCompiled(files: Record<string, string>, definitions: string): Record<
 
 const imagesOf = (text: string): Record<string, string | null> =>
   Object.fromEntries(
-    chunks(text, 1).map(([line = '']) => {
+    groupLines(text, 1).map(([line = '']) => {
       const [reference = '', id = ''] = line.split(' ');
       return [reference, id === '' ? null : id];
     }),
   );
 
-const lockOf = (text: string): LockOwner => ({ run: '', actor: '', commit: '', since: '', ...json<LockOwner>(text) });
+const lockOf = (text: string): LockOwner => ({
+  run: '',
+  actor: '',
+  commit: '',
+  since: '',
+  ...parseJsonOrNull<LockOwner>(text),
+});

@@ -1,13 +1,13 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
-import { needs, REACH, type Reach, type Task } from '../conditions/condition.ts';
-import { CONDITIONS } from '../conditions/conditions.ts';
+import { CONNECT_RESULTS, type ConnectResult, type MachineTask, taskNeedsCondition } from '../conditions/condition.ts';
+import { MACHINE_CONDITIONS } from '../conditions/conditions.ts';
 import { DeployError } from '../error.ts';
-import { quote } from '../ssh/quote.ts';
+import { shellQuote } from '../ssh/quote.ts';
 import probeScript from './probe.sh';
 
 /** A question for one machine that a normal observation does not answer: see probe.sh. */
-export type Question =
+export type ProbeQuestion =
   | { readonly kind: 'container'; readonly service: ServiceName }
   | { readonly kind: 'log'; readonly service: ServiceName; readonly lines: number }
   /** `name` is the path below the machine's log folder, such as `starrocks-fe/fe.log`. */
@@ -21,7 +21,7 @@ export type Question =
       readonly kind: 'machine';
       readonly address: string;
       readonly folder: string;
-      readonly before?: Task;
+      readonly before?: MachineTask;
       /** The names of all machines, if the cluster addresses them by name. */
       readonly names?: readonly string[];
     };
@@ -40,12 +40,12 @@ export interface ProbeAnswer {
   /** Container logs as `<service>/container.log`, files under their names; empty ones are left out. */
   readonly logs: readonly { readonly name: string; readonly text: string }[];
   /** Keys are `address:port`, and the image for its registry. */
-  readonly reach: Readonly<Record<string, Reach>>;
+  readonly reach: Readonly<Record<string, ConnectResult>>;
   /** Facts by name; '?' if the machine could not tell. */
   readonly machine: Readonly<Record<string, string>>;
 }
 
-const words = (question: Question): string[] => {
+const words = (question: ProbeQuestion): string[] => {
   switch (question.kind) {
     case 'container':
       return ['container', question.service];
@@ -66,29 +66,31 @@ const words = (question: Question): string[] => {
 };
 
 /** Returns the facts to ask for before a task. Skips conditions that every observation already covers. */
-const factsBefore = (task?: Task): string[] => [
-  ...commandsOf(CONDITIONS.filter(one => task === undefined || (one.asks !== null && needs(task, one)))).keys(),
+const factsBefore = (task?: MachineTask): string[] => [
+  ...commandsOf(
+    MACHINE_CONDITIONS.filter(one => task === undefined || (one.asks !== null && taskNeedsCondition(task, one))),
+  ).keys(),
 ];
 
 /** Returns the shell commands by fact name. Several conditions may ask for the same fact. */
-const commandsOf = (conditions: typeof CONDITIONS): ReadonlyMap<string, string> =>
+const commandsOf = (conditions: typeof MACHINE_CONDITIONS): ReadonlyMap<string, string> =>
   new Map(conditions.flatMap(({ asks, fixAsks }) => Object.entries({ ...asks, ...fixAsks })));
 
 /** probe.sh, preceded by the conditions' commands: the function `fact_NAME` prints the fact NAME. */
-export const script = [
-  ...[...commandsOf(CONDITIONS)].map(([name, command]) => `fact_${name}() {\n  ${command}\n}\n`),
+export const PROBE_SCRIPT = [
+  ...[...commandsOf(MACHINE_CONDITIONS)].map(([name, command]) => `fact_${name}() {\n  ${command}\n}\n`),
   probeScript,
 ].join('');
 
-export const probeCommand = (questions: readonly Question[]): string =>
-  ['sh', '-c', quote(script), 'sh', ...questions.flatMap(words).map(quote)].join(' ');
+export const probeCommand = (questions: readonly ProbeQuestion[]): string =>
+  ['sh', '-c', shellQuote(PROBE_SCRIPT), 'sh', ...questions.flatMap(words).map(shellQuote)].join(' ');
 
 /**
  * Reads the answer of probe.sh.
  * @param questions the same as in the command and in the same order, because the answers carry no names
  * @throws DeployError E_PROBE if the answer is incomplete
  */
-export function parseProbe(questions: readonly Question[], stdout: string): ProbeAnswer {
+export function parseProbe(questions: readonly ProbeQuestion[], stdout: string): ProbeAnswer {
   const lines = stdout.split('\n').flatMap(line => {
     const match = /^([a-z]+) ([A-Za-z0-9+/=]*)$/.exec(line);
     return match === null
@@ -107,7 +109,7 @@ export function parseProbe(questions: readonly Question[], stdout: string): Prob
   }
   const containers: Record<string, ContainerState> = {};
   const logs: { name: string; text: string }[] = [];
-  const reach: Record<string, Reach> = {};
+  const reach: Record<string, ConnectResult> = {};
   const machine: Record<string, string> = {};
   for (const [at, question] of questions.entries()) {
     const text = answers[at]?.text ?? '';
@@ -116,7 +118,7 @@ export function parseProbe(questions: readonly Question[], stdout: string): Prob
     else if (question.kind === 'file') logs.push({ name: question.name, text });
     else if (question.kind === 'tcp' || question.kind === 'registry') {
       const to = question.kind === 'tcp' ? hostPort(question.address, question.port) : question.image;
-      reach[to] = REACH.find(one => one === answers[at]?.word) ?? 'unknown';
+      reach[to] = CONNECT_RESULTS.find(one => one === answers[at]?.word) ?? 'unknown';
     } else Object.assign(machine, facts(text));
   }
   return { containers, logs: logs.filter(log => log.text.trim() !== ''), reach, machine };

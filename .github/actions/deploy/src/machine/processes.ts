@@ -1,41 +1,49 @@
-import { isName } from '#compiler/contract/address.ts';
+import { isNameAddress } from '#compiler/contract/address.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import type { Listener } from '../world/world.ts';
-import { chunks } from './chunks.ts';
-import { containerIds } from './container-ids.ts';
+import type { PortListener } from '../world/world.ts';
+import { groupLines } from './chunks.ts';
+import { containerIdsInCgroups } from './container-ids.ts';
 
-export function listenersOf(
+export function parseListeners(
   host: CompiledHost,
   text: string,
   holders: string,
   pids: ReadonlyMap<string, string>,
-): Listener[] {
+): PortListener[] {
   const holderOf = new Map(
-    chunks(holders, 4).map(([inode = '', ancestors = '', cgroup = '', name = '']) => {
-      return [inode, { owner: `${name || '?'} (${ancestors.split(' ')[0]})`, service: ours(ancestors, cgroup, pids) }];
+    groupLines(holders, 4).map(([inode = '', ancestors = '', cgroup = '', name = '']) => {
+      return [
+        inode,
+        { owner: `${name || '?'} (${ancestors.split(' ')[0]})`, service: serviceOfProcess(ancestors, cgroup, pids) },
+      ];
     }),
   );
   return text.split('\n').flatMap(line => {
     const [address = '', port, inode = ''] = line.split(' ');
-    if (port === undefined || !inTheWay(address, isName(host.address) ? host.ssh.host : host.address)) return [];
+    if (
+      port === undefined ||
+      !listenerBlocksAddress(address, isNameAddress(host.address) ? host.ssh.host : host.address)
+    )
+      return [];
     return [{ port: Number(port), ...(holderOf.get(inode) ?? { owner: '?', service: null }) }];
   });
 }
 
-export const strangeProcesses = (chains: string, pids: ReadonlyMap<string, string>): string[] =>
-  chunks(chains, 3).flatMap(([ancestors = '', cgroup = '', name = '']) => {
+export const foreignProcesses = (chains: string, pids: ReadonlyMap<string, string>): string[] =>
+  groupLines(chains, 3).flatMap(([ancestors = '', cgroup = '', name = '']) => {
     // The list of containers already reports every process in a container.
-    if (ours(ancestors, cgroup, pids) !== null || containerIds(cgroup).length > 0 || name === '') return [];
+    if (serviceOfProcess(ancestors, cgroup, pids) !== null || containerIdsInCgroups(cgroup).length > 0 || name === '')
+      return [];
     return [`the process ${name} (${ancestors.split(' ')[0]})`];
   });
 
 /** Finds the service that a process belongs to, from its ancestors and cgroups (`chain` in observe.sh). */
-function ours(ancestors: string, cgroup: string, pids: ReadonlyMap<string, string>): string | null {
+function serviceOfProcess(ancestors: string, cgroup: string, pids: ReadonlyMap<string, string>): string | null {
   for (const pid of ancestors.split(' ')) {
     const service = pids.get(pid);
     if (service !== undefined) return service;
   }
-  for (const id of containerIds(cgroup)) {
+  for (const id of containerIdsInCgroups(cgroup)) {
     const service = pids.get(id);
     if (service !== undefined) return service;
   }
@@ -43,7 +51,7 @@ function ours(ancestors: string, cgroup: string, pids: ReadonlyMap<string, strin
 }
 
 /** Sandbox hosts on 127.0.0.x use the same ports of one machine, so a loopback host counts only its own address. */
-export function inTheWay(hexadecimal: string, address: string): boolean {
+export function listenerBlocksAddress(hexadecimal: string, address: string): boolean {
   if (!address.startsWith('127.') || /^0+$/.test(hexadecimal)) return true;
   const own = address.split('.').map(part => Number(part).toString(16).padStart(2, '0').toUpperCase());
   return hexadecimal.endsWith(own.reverse().join(''));

@@ -6,23 +6,23 @@ import {
   type CompiledHost,
   type ServiceName,
 } from '#compiler/contract/cluster-json.ts';
-import { TOOL_DATA } from '#compiler/contract/tool-data.ts';
+import { TOOL_DATA_FOLDERS } from '#compiler/contract/tool-data.ts';
 import type { DataMove } from '../world/data-moves.ts';
 import type { MachineOperation } from '../world/machine-operations.ts';
-import { stops } from '../world/operation.ts';
-import { servicesOf } from '../world/place.ts';
-import { type LockOwner, type Marker, SWITCHES } from '../world/world.ts';
-import type { Request } from './frames.ts';
+import { stopsService } from '../world/operation.ts';
+import { nodeServicesOf } from '../world/place.ts';
+import { type DeployMarker, type LockOwner, UPGRADE_SWITCHES } from '../world/world.ts';
+import type { SessionRequest } from './frames.ts';
 import moveDataScript from './move-data.sh';
 import notesScript from './notes.sh';
 import { stateFolder } from './observation.ts';
 import rebootScript from './reboot.sh';
 
 /** Operations that a session carries out, for which the machine's lock is needed. */
-export type OnMachine = Exclude<MachineOperation, { readonly kind: 'tryVolume' }>;
+export type SessionOperation = Exclude<MachineOperation, { readonly kind: 'tryVolume' }>;
 
 /** The data that requests need besides the operation itself. */
-export interface Deployed {
+export interface DeployContext {
   readonly cluster: ClusterJson;
   /** The host's compiled files by path. */
   readonly files: ReadonlyMap<string, Buffer>;
@@ -33,7 +33,7 @@ export interface Deployed {
 }
 
 /** The timeout for the user's command before a reboot, such as an upgrade of all packages. */
-export const COMMAND_SECONDS = 1800;
+export const USER_COMMAND_SECONDS = 1800;
 /** StarRocks itself ends an FE 60 s after the beginning of its graceful exit (max_graceful_exit_time_second). */
 const GRACEFUL_EXIT_SECONDS = 90;
 
@@ -44,7 +44,7 @@ const GRACEFUL_EXIT_SECONDS = 90;
 const SLICE_SECONDS = '20';
 
 /** Whether the operation belongs to a move of data folders. A copy takes many requests. */
-export const movesData = ({ kind }: OnMachine): boolean =>
+export const movesData = ({ kind }: SessionOperation): boolean =>
   kind === 'copyData' || kind === 'moveData' || kind === 'leaveData';
 
 /**
@@ -56,23 +56,23 @@ const downSeconds = ({ be_awaited_seconds: awaited = BE_AWAITED_SECONDS }: Clust
 const pairsOf = (folders: readonly DataMove[]): string[] => folders.flatMap(({ from, to }) => [from, to]);
 
 /** How long the FE may take to end by itself before it is stopped; 0 if it is stopped at once. */
-export const exitSeconds = (operation: OnMachine): number =>
-  stops(operation) && operation.graceful ? GRACEFUL_EXIT_SECONDS : 0;
+export const gracefulExitSeconds = (operation: SessionOperation): number =>
+  stopsService(operation) && operation.graceful ? GRACEFUL_EXIT_SECONDS : 0;
 
 type Words<Kind> = (
-  operation: Extract<OnMachine, { readonly kind: Kind }>,
+  operation: Extract<SessionOperation, { readonly kind: Kind }>,
   host: CompiledHost,
-  deployed: Deployed,
+  deployed: DeployContext,
 ) => readonly string[];
 
 /** The arguments of `do_KIND` in files.sh and containers.sh. */
-const words: { readonly [Kind in OnMachine['kind']]: Words<Kind> } = {
+const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
   stage: (_, { digest, files }) => [digest, files.map(file => `${file.sha256}  ${file.path}\n`).join('')],
   pull: ({ image }, _, { cluster }) => [image, String(cluster.timeouts.pull)],
   activate: (operation, host, deployed) => [
     ...[operation.service, operation.expects ?? '', operation.digest, host.digest, marker(deployed)],
-    ...[dataMounts(host, operation.service).join('\n'), String(exitSeconds(operation))],
-    servicesOf(host).find(({ name }) => name === operation.service)?.memory_nodes ?? '',
+    ...[dataMounts(host, operation.service).join('\n'), String(gracefulExitSeconds(operation))],
+    nodeServicesOf(host).find(({ name }) => name === operation.service)?.memory_nodes ?? '',
     ...pathsOf(host, operation.service),
   ],
   refresh: ({ only }, host, deployed) => [
@@ -81,7 +81,7 @@ const words: { readonly [Kind in OnMachine['kind']]: Words<Kind> } = {
   ],
   writeState: ({ peers }, host) => [copiesOf(host).join('\n'), ...peers],
   writeSwitches: ({ switches, unhealthy, reads_newer }) => [
-    ...(switches === null ? [] : SWITCHES.map(key => `${key} ${switches[key]}`)),
+    ...(switches === null ? [] : UPGRADE_SWITCHES.map(key => `${key} ${switches[key]}`)),
     ...(unhealthy === null ? [] : [`unhealthy ${unhealthy}`]),
     ...(reads_newer ? ['reads_newer true'] : []),
   ],
@@ -92,7 +92,7 @@ const words: { readonly [Kind in OnMachine['kind']]: Words<Kind> } = {
   writeBlacklisted: ({ service, frontends }, host) => [stateFolder(host, service), ...frontends],
   copyMetadata: (operation, host) => [
     ...[feFolder(host, 'meta'), operation.release, operation.expects],
-    String(exitSeconds(operation)),
+    String(gracefulExitSeconds(operation)),
   ],
   asideMetadata: ({ reason }, host) => [
     ...[feFolder(host, 'meta'), feFolder(host, 'state-copy')],
@@ -114,8 +114,8 @@ const words: { readonly [Kind in OnMachine['kind']]: Words<Kind> } = {
     String(bytes),
     marker(deployed),
   ],
-  restart: operation => [operation.service, operation.expects, String(exitSeconds(operation))],
-  stop: operation => [operation.service, operation.expects, String(exitSeconds(operation))],
+  restart: operation => [operation.service, operation.expects, String(gracefulExitSeconds(operation))],
+  stop: operation => [operation.service, operation.expects, String(gracefulExitSeconds(operation))],
   removeContainer: ({ service, expects }) => [service, expects],
   retire: ({ service, folders }, host, deployed) => [
     ...[marker(deployed), stateFolder(host, service), copyOf(host, service)],
@@ -128,43 +128,47 @@ const words: { readonly [Kind in OnMachine['kind']]: Words<Kind> } = {
   },
   copyData: ({ service, tablets, folders }) => [service, SLICE_SECONDS, String(tablets), ...pairsOf(folders)],
   moveData: (operation, _, { cluster }) => [
-    ...[operation.service, SLICE_SECONDS, operation.expects ?? '', String(exitSeconds(operation))],
+    ...[operation.service, SLICE_SECONDS, operation.expects ?? '', String(gracefulExitSeconds(operation))],
     ...[String(downSeconds(cluster)), ...pairsOf(operation.folders)],
   ],
   leaveData: ({ service, copies }) => [service, ...copies.map(({ path }) => path)],
   planReboot: () => [],
   awaitInhibitors: () => [],
-  runCommand: ({ command }) => [String(COMMAND_SECONDS), command],
+  runCommand: ({ command }) => [String(USER_COMMAND_SECONDS), command],
   reboot: ({ services }) => services,
   endReboot: () => [],
 };
 
 /** Scripts that a session does not start with; they are sent along with the operation that needs them. */
-const LATER = [moveDataScript, notesScript, rebootScript];
+const ON_DEMAND_SCRIPTS = [moveDataScript, notesScript, rebootScript];
 
 /** Translates an operation into what session.sh reads. */
-export async function requestOf(operation: OnMachine, host: CompiledHost, deployed: Deployed): Promise<Request> {
+export async function sessionRequestFor(
+  operation: SessionOperation,
+  host: CompiledHost,
+  deployed: DeployContext,
+): Promise<SessionRequest> {
   const { kind } = operation;
   const request = { op: kind, words: (words[kind] as Words<unknown>)(operation, host, deployed) };
-  const script = LATER.find(text => text.includes(`\ndo_${kind}() {`));
+  const script = ON_DEMAND_SCRIPTS.find(text => text.includes(`\ndo_${kind}() {`));
   if (script !== undefined) return { ...request, payload: Buffer.from(script) };
   if (kind === 'stage') return { ...request, payload: await archive(host, deployed.files) };
-  if (kind === 'pull') return { ...request, payload: dockerConfig(operation.image, deployed) };
+  if (kind === 'pull') return { ...request, payload: dockerLoginConfig(operation.image, deployed) };
   if (kind !== 'activate' && kind !== 'restart') return request;
   return { ...request, payload: secretsOf(operation.service, host, deployed) };
 }
 
 /** Returns lines NAME=value with the secrets of a service, which travel as input and never as arguments. */
-function secretsOf(name: ServiceName, host: CompiledHost, { service_secrets = {} }: Deployed): Buffer {
-  const { secrets = {} } = servicesOf(host).find(service => service.name === name) ?? {};
+function secretsOf(name: ServiceName, host: CompiledHost, { service_secrets = {} }: DeployContext): Buffer {
+  const { secrets = {} } = nodeServicesOf(host).find(service => service.name === name) ?? {};
   const lines = Object.entries(secrets).map(([variable, from]) => `${variable}=${service_secrets[from] ?? ''}\n`);
   return Buffer.from(lines.join(''));
 }
 
 /** Returns a Docker config.json with the login for the image's registry; empty if the run has no such login. */
-export function dockerConfig(
+export function dockerLoginConfig(
   image: string,
-  { cluster: { registry_login: login }, service_secrets = {} }: Deployed,
+  { cluster: { registry_login: login }, service_secrets = {} }: DeployContext,
 ): Buffer {
   const [first = '', ...more] = image.split('/');
   // Docker treats the first part as a registry if it looks like a host name.
@@ -180,7 +184,7 @@ const pathsOf = ({ files }: CompiledHost, service: ServiceName): string[] =>
   files.filter(file => file.service === null || file.service === service).map(file => file.path);
 
 const foldersOf = (host: CompiledHost, name: ServiceName) =>
-  servicesOf(host).find(service => service.name === name)?.folders ?? [];
+  nodeServicesOf(host).find(service => service.name === name)?.folders ?? [];
 
 export const feFolder = ({ fe }: CompiledHost, use: 'meta' | 'state-copy'): string =>
   fe?.folders.find(folder => folder.use === use)?.host ?? '';
@@ -191,7 +195,7 @@ function dataMounts(host: CompiledHost, name: ServiceName): string[] {
   const tool = host.tools?.find(one => one.name === name);
   return [
     ...data.map(folder => `${folder.container} ${folder.host}`),
-    ...(tool === undefined ? [] : [`${TOOL_DATA[tool.kind]} ${tool.data}`]),
+    ...(tool === undefined ? [] : [`${TOOL_DATA_FOLDERS[tool.kind]} ${tool.data}`]),
   ];
 }
 
@@ -204,12 +208,12 @@ const copiesOf = ({ fe, be }: CompiledHost): string[] =>
 const copyOf = (host: CompiledHost, service: ServiceName): string =>
   foldersOf(host, service).find(folder => folder.use === 'state-copy')?.host ?? stateFolder(host, service);
 
-function marker({ cluster, owner, repository }: Deployed): string {
+function marker({ cluster, owner, repository }: DeployContext): string {
   const { commit, run } = owner;
   return JSON.stringify({
     ...{ cluster: cluster.cluster, repository, commit, run },
     time: new Date().toISOString(),
-  } satisfies Marker);
+  } satisfies DeployMarker);
 }
 
 /** Packs the host's files as a tar; the same files always give the same bytes. */

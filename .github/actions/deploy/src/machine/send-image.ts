@@ -3,12 +3,12 @@ import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { DeployError } from '../error.ts';
 import { Semaphore } from '../semaphore.ts';
-import type { Connection } from '../ssh/connect.ts';
-import { quote } from '../ssh/quote.ts';
+import type { SshConnection } from '../ssh/connect.ts';
+import { shellQuote } from '../ssh/quote.ts';
 import { type LocalImage, LocalImages } from './local-images.ts';
 
 interface Target {
-  readonly connection: Connection;
+  readonly connection: SshConnection;
   readonly sudo: boolean;
   readonly limitSeconds: number;
 }
@@ -28,12 +28,12 @@ export class ImageSender {
    * @throws DeployError E_IMAGE_SENT, or the error of the connection
    */
   async send(image: string, target: Target): Promise<void> {
-    const platform = await ask(target, ['version', '--format', PLATFORM]);
+    const platform = await askDocker(target, ['version', '--format', PLATFORM]);
     await this.#here.use(image, /^\w+\/\w+$/.test(platform) ? platform : null, async here => {
-      if ((await layersThere(image, target)) === here.layers) return;
+      if ((await remoteLayers(image, target)) === here.layers) return;
       await this.#atOnce.run(() => load(here, target));
-      if ((await layersThere(image, target)) === here.layers) return;
-      throw notSent(
+      if ((await remoteLayers(image, target)) === here.layers) return;
+      throw notSentError(
         image,
         target.connection.address,
         'other layers arrived',
@@ -43,23 +43,23 @@ export class ImageSender {
   }
 }
 
-const command = ({ sudo }: Target, words: readonly string[]): string =>
-  [...(sudo ? ['sudo', '-n'] : []), 'docker', ...words.map(quote)].join(' ');
+const dockerCommand = ({ sudo }: Target, words: readonly string[]): string =>
+  [...(sudo ? ['sudo', '-n'] : []), 'docker', ...words.map(shellQuote)].join(' ');
 
 /** Returns what the machine's docker prints, or '' if it fails. */
-async function ask(target: Target, words: readonly string[]): Promise<string> {
+async function askDocker(target: Target, words: readonly string[]): Promise<string> {
   const limits = { timeoutMs: 60_000, maxBytes: 1024 * 1024 };
-  const { code, stdout } = await target.connection.exec(command(target, words), limits);
+  const { code, stdout } = await target.connection.exec(dockerCommand(target, words), limits);
   return code === 0 ? stdout.trim() : '';
 }
 
 /** '' if the machine does not have the image. */
-const layersThere = (image: string, target: Target): Promise<string> =>
-  ask(target, ['image', 'inspect', '--format', LAYERS, image]);
+const remoteLayers = (image: string, target: Target): Promise<string> =>
+  askDocker(target, ['image', 'inspect', '--format', LAYERS, image]);
 
 async function load({ image, save }: LocalImage, target: Target): Promise<void> {
   const { connection, limitSeconds } = target;
-  const { stream, stderr } = await connection.open(command(target, ['load', '--quiet']));
+  const { stream, stderr } = await connection.open(dockerCommand(target, ['load', '--quiet']));
   let said = '';
   stderr.on('data', (chunk: Buffer) => {
     said = `${said}${chunk}`.slice(-2000);
@@ -78,7 +78,7 @@ async function load({ image, save }: LocalImage, target: Target): Promise<void> 
     if (ended !== 0) throw new Error(said.trim().split('\n').at(-1) || `docker load ended with ${ended}`);
   } catch (error) {
     const late = limit.aborted ? `it took longer than ${limitSeconds} s` : (error as Error).message;
-    throw notSent(
+    throw notSentError(
       image,
       connection.address,
       late,
@@ -90,7 +90,7 @@ async function load({ image, save }: LocalImage, target: Target): Promise<void> 
   }
 }
 
-const notSent = (image: string, host: string, why: string, hint: string): DeployError =>
+const notSentError = (image: string, host: string, why: string, hint: string): DeployError =>
   new DeployError({
     code: 'E_IMAGE_SENT',
     host,

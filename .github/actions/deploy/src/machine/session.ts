@@ -1,47 +1,54 @@
 import { randomBytes } from 'node:crypto';
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { redact } from '../safe-text/redact.ts';
-import type { Connection } from '../ssh/connect.ts';
-import type { Counters } from '../ssh/counters.ts';
-import { quote } from '../ssh/quote.ts';
-import { shortScript } from '../ssh/short-script.ts';
+import { redactText } from '../safe-text/redact.ts';
+import type { SshConnection } from '../ssh/connect.ts';
+import type { SshCounters } from '../ssh/counters.ts';
+import { shellQuote } from '../ssh/quote.ts';
+import { minifyScript } from '../ssh/short-script.ts';
 import { operationText } from '../world/operation.ts';
-import type { HostWorld, LockOwner } from '../world/world.ts';
+import type { LockOwner, ObservedMachine } from '../world/world.ts';
 import containersScript from './containers.sh';
 import definitionsScript from './definitions.sh';
-import { commandFailed, explainFailure } from './failure.ts';
+import { operationError, userCommandError } from './failure.ts';
 import filesScript from './files.sh';
-import { type Answer, Frames, type Request } from './frames.ts';
+import { FrameChannel, type SessionRequest, type SessionResponse } from './frames.ts';
 import moveDataScript from './move-data.sh';
 import notesScript from './notes.sh';
-import { observeArguments, parseObservation, type SeenBefore } from './observation.ts';
+import { type CachedMachineFacts, observeArguments, parseObservation } from './observation.ts';
 import observeScript from './observe.sh';
 import rebootScript from './reboot.sh';
-import { COMMAND_SECONDS, type Deployed, exitSeconds, movesData, type OnMachine, requestOf } from './requests.ts';
+import {
+  type DeployContext,
+  gracefulExitSeconds,
+  movesData,
+  type SessionOperation,
+  sessionRequestFor,
+  USER_COMMAND_SECONDS,
+} from './requests.ts';
 import sessionScript from './session.sh';
 
-export interface SessionContext extends Deployed {
+export interface MachineSessionContext extends DeployContext {
   /** Values to redact from all output of the machine. */
   readonly secrets: readonly string[];
-  readonly counters: Counters;
+  readonly counters: SshCounters;
   /** The first observation of this machine in this run. */
-  readonly before: SeenBefore;
+  readonly before: CachedMachineFacts;
   /** The shell on the machine ends after this many seconds without a request or ping. */
   readonly silenceSeconds?: number;
 }
 
 /** A shell that stays open on one machine and runs operations there: see session.sh. */
-export interface Session {
+export interface MachineSession {
   /** Takes the machine's lock and observes the machine under it, or returns the owner of the lock. */
   lock(): Promise<
-    | { readonly locked: true; readonly machine: HostWorld }
+    | { readonly locked: true; readonly machine: ObservedMachine }
     | { readonly locked: false; readonly owner: LockOwner | null }
   >;
-  observe(): Promise<HostWorld>;
+  observe(): Promise<ObservedMachine>;
   /** @param told receives the progress of a long operation, such as `41 % of 120 GB` */
-  run(operation: OnMachine, told?: (progress: string) => void): Promise<void>;
+  run(operation: SessionOperation, told?: (progress: string) => void): Promise<void>;
   /** Runs the operation and observes the machine without another round trip; null if the observation did not arrive. */
-  runAndLook(operation: OnMachine, told?: (progress: string) => void): Promise<HostWorld | null>;
+  runAndObserve(operation: SessionOperation, told?: (progress: string) => void): Promise<ObservedMachine | null>;
   logs(service: ServiceName, lines: number): Promise<string>;
   /** Keeps the text in the machine's history, which holds the newest fifty, and ends the session. */
   record(text: string): Promise<void>;
@@ -53,9 +60,9 @@ export interface Session {
 
 const PARTS = [filesScript, definitionsScript, containersScript, sessionScript];
 /** The functions of all operations, including those sent on demand, followed by the loop that calls them. */
-export const SOURCE = `${moveDataScript}${notesScript}${rebootScript}${PARTS.join('')}`;
+export const FULL_SESSION_SOURCE = `${moveDataScript}${notesScript}${rebootScript}${PARTS.join('')}`;
 /** unlock.sh recognises a session by the first line. */
-export const SCRIPT = `# session.sh NONCE\n${shortScript(PARTS.join(''))}`;
+export const SESSION_SCRIPT = `# session.sh NONCE\n${minifyScript(PARTS.join(''))}`;
 
 const SILENCE_SECONDS = 60;
 /** Longer than any graceful stop: Compose waits for the container's grace period, and docker has its own limits. */
@@ -66,48 +73,53 @@ const OPERATION_SECONDS = 900;
  * @throws DeployError with the address, from here and from every method: E_CONNECTION_LOST, E_SSH_TIMEOUT, or the cause
  * of a failed operation (failure.ts)
  */
-export async function openSession(
-  connection: Connection,
+export async function openMachineSession(
+  connection: SshConnection,
   host: CompiledHost,
-  context: SessionContext,
-): Promise<Session> {
+  context: MachineSessionContext,
+): Promise<MachineSession> {
   const nonce = randomBytes(12).toString('hex');
   const words = [
     nonce,
     host.deploy_dir,
     String(context.silenceSeconds ?? SILENCE_SECONDS),
-    shortScript(observeScript),
+    minifyScript(observeScript),
     ...observeArguments(host, context.before),
   ];
-  const command = [...(host.ssh.sudo ? ['sudo', '-n'] : []), 'sh', '-c', quote(SCRIPT), 'sh', ...words.map(quote)].join(
-    ' ',
-  );
+  const command = [
+    ...(host.ssh.sudo ? ['sudo', '-n'] : []),
+    'sh',
+    '-c',
+    shellQuote(SESSION_SCRIPT),
+    'sh',
+    ...words.map(shellQuote),
+  ].join(' ');
   const { stream, stderr } = await connection.open(command);
-  const frames = new Frames(stream, stderr, nonce, host.address);
+  const frames = new FrameChannel(stream, stderr, nonce, host.address);
   const { query, pull } = context.cluster.timeouts;
   const ready = await frames.answer('the session was started', query);
-  if (ready.code !== 0) throw explainFailure(host, 'starting the session', ready.output.toString());
-  const ask = async (request: Request, what: string, seconds: number): Promise<Answer> => {
+  if (ready.code !== 0) throw operationError(host, 'starting the session', ready.output.toString());
+  const ask = async (request: SessionRequest, what: string, seconds: number): Promise<SessionResponse> => {
     context.counters.exchanges += 1;
     context.counters.operations[request.op] = (context.counters.operations[request.op] ?? 0) + 1;
     return frames.ask(request, what, seconds);
   };
-  const say = (output: Buffer): string => redact(output.toString(), context.secrets);
-  const parse = (stdout: Buffer, asked: number, code = 0): HostWorld =>
+  const say = (output: Buffer): string => redactText(output.toString(), context.secrets);
+  const parse = (stdout: Buffer, asked: number, code = 0): ObservedMachine =>
     parseObservation(host, context.cluster, { stdout, stderr: '', code }, asked, context.before);
-  const observe = async (): Promise<HostWorld> => {
+  const observe = async (): Promise<ObservedMachine> => {
     const asked = Date.now();
     const { code, output } = await ask({ op: 'observe', words: [] }, 'it was being checked', query);
     return parse(output, asked, code);
   };
   const begin = async (
-    request: Request,
-    operation: OnMachine,
+    request: SessionRequest,
+    operation: SessionOperation,
     told: (progress: string) => void = () => undefined,
   ): Promise<void> => {
     const title = operationText(operation);
-    const limit = operation.kind === 'pull' ? pull + 60 : OPERATION_SECONDS + exitSeconds(operation);
-    const more = operation.kind === 'runCommand' || movesData(operation) ? COMMAND_SECONDS : 0;
+    const limit = operation.kind === 'pull' ? pull + 60 : OPERATION_SECONDS + gracefulExitSeconds(operation);
+    const more = operation.kind === 'runCommand' || movesData(operation) ? USER_COMMAND_SECONDS : 0;
     const { code, output } = await ask(request, `it was busy with ${title}`, limit + more);
     const [, percent, size] = /^more (\d+) (\d+)$/m.exec(movesData(operation) ? output.toString() : '') ?? [];
     if (code === 0 && percent !== undefined) {
@@ -116,8 +128,8 @@ export async function openSession(
     }
     if (code === 0) return;
     throw operation.kind === 'runCommand'
-      ? commandFailed(host, code, say(output))
-      : explainFailure(host, title, say(output));
+      ? userCommandError(host, code, say(output))
+      : operationError(host, title, say(output));
   };
   return {
     lock: async () => {
@@ -126,14 +138,14 @@ export async function openSession(
       const { code, output } = await ask({ op: 'lock', words: [JSON.stringify(owner)] }, 'the lock was taken', query);
       if (code === 0) return { locked: true, machine: parse(output, asked.getTime()) };
       if (code === 75) return { locked: false, owner: ownerOf(output.toString()) };
-      throw explainFailure(host, 'lock', say(output));
+      throw operationError(host, 'lock', say(output));
     },
     observe,
     run: async (operation, told) => {
-      await begin(await requestOf(operation, host, context), operation, told);
+      await begin(await sessionRequestFor(operation, host, context), operation, told);
     },
-    runAndLook: async (operation, told) => {
-      const done = begin(await requestOf(operation, host, context), operation, told);
+    runAndObserve: async (operation, told) => {
+      const done = begin(await sessionRequestFor(operation, host, context), operation, told);
       // A copy takes many requests, and the observation would run between two of them.
       if (movesData(operation)) await done;
       const seen = observe().catch(() => null);
@@ -149,7 +161,7 @@ export async function openSession(
       const kept = ask({ op: 'record', words: [nonce], payload }, 'the record was kept', query);
       frames.release();
       const { code, output } = await kept;
-      if (code !== 0) throw explainFailure(host, 'record', say(output));
+      if (code !== 0) throw operationError(host, 'record', say(output));
     },
     writeBackups: async text => {
       const { code, output } = await ask(
@@ -157,7 +169,7 @@ export async function openSession(
         'the backups were told',
         query,
       );
-      if (code !== 0) throw explainFailure(host, 'writeBackups', say(output));
+      if (code !== 0) throw operationError(host, 'writeBackups', say(output));
     },
     close: () => frames.close(),
   };

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { DeployError, orNull } from '../error.ts';
-import { type HostWorld, type Known, known } from '../world/world.ts';
+import { DeployError, nullOnDeployError } from '../error.ts';
+import { type Known, known, type ObservedMachine } from '../world/world.ts';
 import type { Connections } from './connections.ts';
-import type { OnMachine } from './requests.ts';
+import type { SessionOperation } from './requests.ts';
 import { ImageSender } from './send-image.ts';
-import { openSession, type Session, type SessionContext } from './session.ts';
+import { type MachineSession, type MachineSessionContext, openMachineSession } from './session.ts';
 
 /** An FE prints 100 lines of its log4j configuration at each start, and the errors may be some starts ago. */
 const LOG_LINES = 1000;
@@ -19,23 +19,23 @@ const FRESH_MS = 1000;
 
 /** The state of a machine right after the operation that was started last on it. */
 interface AfterOperation {
-  readonly operation: OnMachine;
+  readonly operation: SessionOperation;
   /** null if the operation still runs, or if the machine was not observed after it. */
-  readonly machine: HostWorld | null;
+  readonly machine: ObservedMachine | null;
   readonly at: number;
 }
 
-type Context = Omit<SessionContext, 'files' | 'before'> & {
+type Context = Omit<MachineSessionContext, 'files' | 'before'> & {
   readonly files: ReadonlyMap<string, ReadonlyMap<string, Buffer>>;
   /** Ends the wait for a machine that reboots. */
   readonly signal: AbortSignal;
 };
 
 /** The sessions on the machines that a run changes. Each holds the lock of its machine. */
-export class Sessions {
+export class MachineSessions {
   readonly #connections: Connections;
   readonly #context: Context;
-  readonly #open = new Map<string, { readonly host: CompiledHost; readonly session: Session }>();
+  readonly #open = new Map<string, { readonly host: CompiledHost; readonly session: MachineSession }>();
   readonly #after = new Map<string, AfterOperation>();
   readonly #images = new ImageSender();
 
@@ -49,13 +49,13 @@ export class Sessions {
   }
 
   /** Opens a session on a machine that was reached, or returns the one that is open. */
-  async open(host: CompiledHost): Promise<Session> {
+  async open(host: CompiledHost): Promise<MachineSession> {
     const there = this.#open.get(host.address);
     if (there !== undefined) return there.session;
     const connection = this.#connections.reached(host.address);
     const files = this.#context.files.get(host.address) ?? new Map();
-    const context = { ...this.#context, files, before: this.#connections.seenBefore(host.address) };
-    const session = await this.#connections.atOnce.run(() => openSession(connection, host, context));
+    const context = { ...this.#context, files, before: this.#connections.cachedFacts(host.address) };
+    const session = await this.#connections.atOnce.run(() => openMachineSession(connection, host, context));
     this.#open.set(host.address, { host, session });
     return session;
   }
@@ -68,7 +68,7 @@ export class Sessions {
   }
 
   /** Observes a machine again; null if it has no session. */
-  async observe(address: string): Promise<Known<HostWorld> | null> {
+  async observe(address: string): Promise<Known<ObservedMachine> | null> {
     const there = this.#open.get(address);
     if (there === undefined) return null;
     const after = this.#after.get(address);
@@ -85,7 +85,7 @@ export class Sessions {
    * Runs one operation. If `then` is `observe`, also observes the machine in the same round trip.
    * @throws DeployError
    */
-  async run(operation: OnMachine, then: 'more' | 'observe', told?: (progress: string) => void): Promise<void> {
+  async run(operation: SessionOperation, then: 'more' | 'observe', told?: (progress: string) => void): Promise<void> {
     const { host: address } = operation;
     const there = this.#open.get(address);
     if (there === undefined) throw notLocked(address);
@@ -95,7 +95,7 @@ export class Sessions {
     if (operation.kind === 'reboot') return this.#reboot(operation, host, session);
     this.#after.set(address, { operation, machine: null, at: 0 });
     const running = async () =>
-      then === 'observe' ? session.runAndLook(operation, told) : session.run(operation, told);
+      then === 'observe' ? session.runAndObserve(operation, told) : session.run(operation, told);
     const machine = (await (operation.kind === 'stage' ? this.#connections.atOnce.run(running) : running())) ?? null;
     // If another operation has begun meanwhile, this observation is out of date.
     if (this.#after.get(address)?.operation === operation)
@@ -110,7 +110,7 @@ export class Sessions {
   }
 
   /** Reboots the machine, waits until it and its Docker are back, and takes its lock again. */
-  async #reboot(operation: OnMachine, host: CompiledHost, session: Session): Promise<void> {
+  async #reboot(operation: SessionOperation, host: CompiledHost, session: MachineSession): Promise<void> {
     const { address } = host;
     try {
       await session.run(operation);
@@ -142,7 +142,7 @@ export class Sessions {
   async record(addresses: ReadonlySet<string>, text: string): Promise<string[]> {
     const written = [...this.#open].map(async ([address, { session }]) => {
       if (!addresses.has(address)) return [];
-      return (await orNull(session.record(text).then(() => true))) === null ? [address] : [];
+      return (await nullOnDeployError(session.record(text).then(() => true))) === null ? [address] : [];
     });
     return (await Promise.all(written)).flat();
   }
@@ -161,7 +161,7 @@ const notLocked = (address: string): DeployError =>
     hint: 'Deploy again.',
   });
 
-const notBack = (address: string, seen: Known<HostWorld>): DeployError =>
+const notBack = (address: string, seen: Known<ObservedMachine>): DeployError =>
   new DeployError({
     code: 'E_NOT_BACK',
     host: address,

@@ -5,14 +5,14 @@ import {
   type DataCopy,
   type Disk,
   type FeData,
-  type HostWorld,
   type LostFolder,
-  SWITCHES,
-  type Switches,
+  type ObservedMachine,
+  UPGRADE_SWITCHES,
+  type UpgradeSwitches,
 } from '../world/world.ts';
-import { chunks } from './chunks.ts';
+import { groupLines } from './chunks.ts';
 
-export function feOf(text: string): FeData {
+export function parseFeData(text: string): FeData {
   const value = (key: string): string | null => new RegExp(`^${key} ?(.*)$`, 'm').exec(text)?.[1] ?? null;
   const meta = value('meta');
   return {
@@ -49,12 +49,12 @@ function roleOf(text: string): Pick<FeData, 'name' | 'role'> {
 }
 
 /** Returns null unless the file has every switch. */
-function switchesOf(text: string): Switches | null {
+function switchesOf(text: string): UpgradeSwitches | null {
   const lines = [...text.matchAll(/^switch ([a-z_]+) ([a-z0-9]+)$/gm)].map(([, key, value]) => [key, value] as const);
   // Older files lack this switch.
   const written = new Map([['metadata_ignore_unknown_operation_type', 'false'], ...lines]);
-  const found = SWITCHES.map(key => [key, written.get(key)] as const);
-  return found.every(([, value]) => value !== undefined) ? (Object.fromEntries(found) as Switches) : null;
+  const found = UPGRADE_SWITCHES.map(key => [key, written.get(key)] as const);
+  return found.every(([, value]) => value !== undefined) ? (Object.fromEntries(found) as UpgradeSwitches) : null;
 }
 
 function unhealthyOf(text: string): { unhealthy?: number } {
@@ -62,7 +62,7 @@ function unhealthyOf(text: string): { unhealthy?: number } {
   return count === undefined ? {} : { unhealthy: Number(count) };
 }
 
-export function beOf(text: string, host: CompiledHost): [ServiceName, BeData] {
+export function parseBeData(text: string, host: CompiledHost): [ServiceName, BeData] {
   const name = (/^name (.+)$/m.exec(text)?.[1] ?? 'starrocks-be') as ServiceName;
   const ids = [...text.matchAll(/^folder (.+)$/gm)].flatMap(match => match[1] ?? []);
   const carried = ids.filter(id => id !== '-');
@@ -103,7 +103,7 @@ const NEAR_SECONDS = 3600;
  * @param text for each copy, a line `copy <folder>` followed by that folder's progress file (move-data.sh)
  * @param clock the machine's time, in seconds
  */
-export function copiesOf(text: string, clock: number): Pick<HostWorld, 'copies'> {
+export function parseDataCopies(text: string, clock: number): Pick<ObservedMachine, 'copies'> {
   const copies = text.split(/^copy /m).flatMap((part): DataCopy[] => {
     const path = part.split('\n', 1)[0] ?? '';
     const word = (name: string): string | undefined => new RegExp(`^${name} (.+)$`, 'm').exec(part)?.[1];
@@ -117,9 +117,9 @@ export function copiesOf(text: string, clock: number): Pick<HostWorld, 'copies'>
 }
 
 /** @param table output of `df -Pk`: a header, then a line for each folder */
-export function disksOf(folders: string, table: string): Disk[] {
+export function parseDisks(folders: string, table: string): Disk[] {
   const rows = table.split('\n').slice(1);
-  return chunks(folders, 2).map(([path = '', access], index) => {
+  return groupLines(folders, 2).map(([path = '', access], index) => {
     // Match from the right: the name of a network share may contain blanks.
     const [, total = '0', free = '0', mount] = /\s(\d+)\s+\d+\s+(\d+)\s+\d+%\s+(\/.*)/.exec(rows[index] ?? '') ?? [];
     return {

@@ -1,5 +1,5 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { containersOf } from '../world/place.ts';
+import { allServicesOf } from '../world/place.ts';
 
 /** Why a Docker that answers cannot run the cluster, and what to do about it. */
 interface Unfit {
@@ -65,7 +65,7 @@ const KINDS: readonly { readonly sign: RegExp; readonly unfit: (host: CompiledHo
 ];
 
 /** Returns why this Docker cannot run the machine's services; null if no reason is known. */
-export function unfitDocker(host: CompiledHost, { info, hostname, endpoint, proven }: DockerFacts): Unfit | null {
+export function whyDockerIsUnfit(host: CompiledHost, { info, hostname, endpoint, proven }: DockerFacts): Unfit | null {
   const kind = proven ? undefined : KINDS.find(({ sign }) => sign.test(info));
   if (kind !== undefined) return kind.unfit(host);
   const [, name = ''] = /^name (.+)$/m.exec(info) ?? [];
@@ -79,7 +79,7 @@ export function unfitDocker(host: CompiledHost, { info, hostname, endpoint, prov
 
 const foldersOf = (host: CompiledHost): string[] => [
   host.deploy_dir,
-  ...containersOf(host).flatMap(service =>
+  ...allServicesOf(host).flatMap(service =>
     'data' in service ? [service.data] : service.folders.map(folder => folder.host),
   ),
 ];

@@ -1,13 +1,13 @@
 import { createHash } from 'node:crypto';
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { containersOf } from '../world/place.ts';
-import type { Action, Step } from '../world/step.ts';
+import { allServicesOf } from '../world/place.ts';
+import type { Step, StepAction } from '../world/step.ts';
 
 /** An action that a run may take on a service. Its timing and the definition that it replaces need no approval. */
 export interface ApprovedStep {
   readonly host: string | null;
   readonly service: ServiceName | null;
-  readonly action: Action;
+  readonly action: StepAction;
   /** Digest of the service; of the host if the step is about no service; null for the cluster. */
   readonly digest: string | null;
   /** Names what is unavailable during the step; null if nothing is. */
@@ -31,27 +31,27 @@ interface Waves {
 const sha256 = (value: unknown): string => createHash('sha256').update(JSON.stringify(value)).digest('hex');
 
 /** Identifies generated/ by cluster.json, because labels, policies and SSH settings are in no file of a host. */
-export const treeDigest = (desired: ClusterJson): string => sha256(desired);
+export const desiredStateDigest = (desired: ClusterJson): string => sha256(desired);
 
 export const approvalOf = (desired: ClusterJson, { waves, digest }: { readonly digest: string } & Waves): Approval => ({
   format: 1,
-  tree: treeDigest(desired),
+  tree: desiredStateDigest(desired),
   digest,
   steps: approvable(desired, stepsOf(waves)),
 });
 
 /** Changes only if the deploy would do something else, not with the leader, health or releases of the nodes. */
 export const planDigest = (desired: ClusterJson, waves: Waves['waves']): string =>
-  sha256([treeDigest(desired), approvable(desired, stepsOf(waves))]);
+  sha256([desiredStateDigest(desired), approvable(desired, stepsOf(waves))]);
 
 /** The steps that the approval does not cover. The wave of a step does not matter. */
-export function beyond(approval: Approval, desired: ClusterJson, steps: readonly Step[]): ApprovedStep[] {
+export function unapprovedSteps(approval: Approval, desired: ClusterJson, steps: readonly Step[]): ApprovedStep[] {
   // An approved outage also covers the same step without an outage. An approved restart also covers a live change.
   const approved = new Set(
     approval.steps.flatMap(step => [
       key(step),
       key({ ...step, outage: null }),
-      ...(ALIKE[step.action] === 'restart' || step.action === 'restart'
+      ...(EQUIVALENT_ACTIONS[step.action] === 'restart' || step.action === 'restart'
         ? [key({ ...step, action: 'set', outage: null })]
         : []),
     ]),
@@ -65,7 +65,7 @@ export function beyond(approval: Approval, desired: ClusterJson, steps: readonly
 }
 
 /** These pairs need the same approval: whether a node runs now decides only how it gets its new definition. */
-const ALIKE: Partial<Record<Action, Action>> = {
+const EQUIVALENT_ACTIONS: Partial<Record<StepAction, StepAction>> = {
   start: 'restart',
   replace: 'restart',
   move: 'restart',
@@ -76,13 +76,13 @@ const ALIKE: Partial<Record<Action, Action>> = {
 };
 
 const key = ({ host, service, action, digest, outage }: ApprovedStep): string =>
-  JSON.stringify([host, service, ALIKE[action] ?? action, digest, outage]);
+  JSON.stringify([host, service, EQUIVALENT_ACTIONS[action] ?? action, digest, outage]);
 
 /**
  * These steps only support approved ones. Their number depends on the live cluster, or on secrets that the plan did not
  * know, so no approval lists them.
  */
-const ATTENDANT: ReadonlySet<Action> = new Set([
+const AUXILIARY_ACTIONS: ReadonlySet<StepAction> = new Set([
   ...([
     'prepare',
     'remember',
@@ -104,10 +104,10 @@ const stepsOf = (waves: Waves['waves']): Step[] => waves.flatMap(wave => [...wav
 function approvable(desired: ClusterJson, steps: readonly Step[]): ApprovedStep[] {
   const hosts = new Map(desired.hosts.map(host => [host.address, host]));
   const all = steps
-    .filter(step => !ATTENDANT.has(step.action))
+    .filter(step => !AUXILIARY_ACTIONS.has(step.action))
     .map((step): ApprovedStep => {
       const host = step.host === null ? undefined : hosts.get(step.host);
-      const service = host && containersOf(host).find(one => one.name === step.service);
+      const service = host && allServicesOf(host).find(one => one.name === step.service);
       const digest = service?.digest ?? host?.digest ?? null;
       return { host: step.host, service: step.service, action: step.action, digest, outage: step.outage };
     });

@@ -1,14 +1,23 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { capital } from '#compiler/diagnostics/capital.ts';
-import { majority, replicasAway } from '../world/gates.ts';
+import { capitalize } from '#compiler/diagnostics/capital.ts';
+import { majority, maxBackendsDown } from '../world/gates.ts';
 import { isVoter } from '../world/row.ts';
-import { type BeNode, down, drainedEmpty, holders, lookAt, members, up, type View } from '../world/situation.ts';
+import {
+  allBackends,
+  allFrontends,
+  type BeNode,
+  type ClusterView,
+  holdsNoTablets,
+  isNodeDown,
+  isNodeUp,
+  readOnlyView,
+} from '../world/situation.ts';
 import { stoppedNodes } from '../world/step.ts';
 import { clientEffects } from './client-effects.ts';
 import type { Plan, Wave } from './plan.ts';
 
 /** The nodes that are down during a wave, and the quorum and replicas that remain. */
-export interface Impact {
+export interface WaveImpact {
   /** `address/service` of each node that is down. */
   readonly down: readonly string[];
   /** Followers that stay up, how many a majority needs, and how many there are; null before a cluster exists. */
@@ -27,27 +36,27 @@ export interface Impact {
 }
 
 /** Returns one impact for each wave, computed from the world at the start of that wave. */
-export const impacts = (desired: ClusterJson, { waves }: Pick<Plan, 'waves'>): Impact[] =>
-  waves.map(wave => during(lookAt(desired, wave.meets), wave));
+export const waveImpacts = (desired: ClusterJson, { waves }: Pick<Plan, 'waves'>): WaveImpact[] =>
+  waves.map(wave => impactOfWave(readOnlyView(desired, wave.meets), wave));
 
-function during(v: View, wave: Wave): Impact {
+function impactOfWave(v: ClusterView, wave: Wave): WaveImpact {
   const operations = wave.steps.flatMap(step => step.operations);
   const stops = stoppedNodes(operations);
   // The cluster does not miss a BE that holds no tablets.
-  const holding = holders(v).filter(node => node.row !== null && !drainedEmpty(node));
-  const away = [...members(v), ...holding].filter(
-    node => node.row !== null && (stops.has(node.key) || down(node) || !node.row.alive),
+  const holding = allBackends(v).filter(node => node.row !== null && !holdsNoTablets(node));
+  const away = [...allFrontends(v), ...holding].filter(
+    node => node.row !== null && (stops.has(node.key) || isNodeDown(node) || !node.row.alive),
   );
   const gone = new Set(away.map(node => node.key));
   const clients = clientEffects(v, operations);
   if (v.rows === null) return { down: [...gone], quorum: null, replicas: null, next_failure: null, clients };
-  const voters = members(v).filter(node => node.row !== null && isVoter(node.row));
-  const left = voters.filter(node => !gone.has(node.key) && up(node, v.memory)).length;
+  const voters = allFrontends(v).filter(node => node.row !== null && isVoter(node.row));
+  const left = voters.filter(node => !gone.has(node.key) && isNodeUp(node, v.memory)).length;
   const quorum = { up: left, needed: majority(voters.length), all: voters.length };
   const all = v.desired.default_replication_num;
-  const absent = holders(v).filter(node => gone.has(node.key));
+  const absent = allBackends(v).filter(node => gone.has(node.key));
   const replicas = {
-    ...{ away: absent.length, allowed: replicasAway(all), all },
+    ...{ away: absent.length, allowed: maxBackendsDown(all), all },
     left: replicasLeft(all, holding, absent),
   };
   const then = worstLeft(all, holding, absent);
@@ -91,8 +100,8 @@ function worstLeft(all: number, holding: readonly BeNode[], away: readonly BeNod
 
 /** @param then replicas that remain in the worst case after one more machine fails */
 function nextFailure(
-  quorum: NonNullable<Impact['quorum']>,
-  { away, allowed, left, all }: NonNullable<Impact['replicas']>,
+  quorum: NonNullable<WaveImpact['quorum']>,
+  { away, allowed, left, all }: NonNullable<WaveImpact['replicas']>,
   then: number,
 ): string | null {
   const leaderless = quorum.up < quorum.needed;
@@ -113,5 +122,5 @@ function nextFailure(
   ];
   if (says.length === 0) return null;
   const text = says.join(', and ');
-  return `${capital(text)}.`;
+  return `${capitalize(text)}.`;
 }

@@ -1,8 +1,14 @@
-import { refuseDifferent, takeOver } from '../rules/adopt.ts';
-import { awaitBackends, awaitFrontends, awaitRebooted, awaitRegistered, awaitStarted } from '../rules/await.ts';
+import { adoptContainers, refuseMismatchedContainers } from '../rules/adopt.ts';
+import {
+  awaitBackends,
+  awaitFirstHeartbeats,
+  awaitFrontends,
+  awaitRebootedNodes,
+  awaitStartedNodes,
+} from '../rules/await.ts';
 import { readmitAfterFailure, readmitBackends } from '../rules/blacklist.ts';
-import { applyBySql, withinRelease } from '../rules/by-sql.ts';
-import { withoutHeldMachines } from '../rules/held-machines.ts';
+import { applyBySql, unlessReleaseChanges } from '../rules/by-sql.ts';
+import { withoutBlockedMachines } from '../rules/held-machines.ts';
 import {
   addBackends,
   addNodes,
@@ -12,10 +18,10 @@ import {
 } from '../rules/join.ts';
 import {
   awaitLeader,
-  awaitLeaderOfStarted,
-  awaitLeaderToBalance,
+  awaitLeaderIfBalancingOff,
+  awaitLeaderIfFrontendRuns,
   coldStart,
-  found,
+  foundCluster,
   refuseLostMajority,
   setPartialMetadataOfFounderAside,
 } from '../rules/leader.ts';
@@ -24,62 +30,68 @@ import {
   cancelDrains,
   changeRoles,
   drainBackends,
-  leaveDeadBackends,
   removeBackends,
+  removeDeadBackends,
   removeDeadFrontends,
   removeFrontends,
-  removeLeftovers,
+  removeLeftoverContainers,
   replaceLostBackends,
 } from '../rules/leave.ts';
-import { leaveDrift, refreshFiles, rememberPeers } from '../rules/live.ts';
-import { giveUpLostDisks, stopWithoutData } from '../rules/lost-disks.ts';
-import { limitMemory } from '../rules/memory.ts';
-import { copyData, leaveOldData } from '../rules/move-data.ts';
-import { takeNewAddresses } from '../rules/new-address.ts';
-import { prepare } from '../rules/prepare.ts';
+import { postponeUnfixableDrift, refreshFiles, savePeerLists } from '../rules/live.ts';
+import { giveUpLostDisks, stopBackendWithoutData } from '../rules/lost-disks.ts';
+import { applyMemoryLimits } from '../rules/memory.ts';
+import { copyBackendData, renameOldDataFolders } from '../rules/move-data.ts';
+import { updateBackendAddresses } from '../rules/new-address.ts';
+import { uploadFilesAndPullImages } from '../rules/prepare.ts';
 import {
   endReboots,
   planReboots,
-  rebootNext,
+  rebootNextMachine,
   refuseReboot,
   startRebootedBackends,
   startRebootedFrontends,
 } from '../rules/reboot.ts';
-import { ofSingleMachines, refusals, unsafe } from '../rules/refusals.ts';
+import { deployRefusals, repairRefusals, singleMachineProblems } from '../rules/refusals.ts';
 import {
-  dropUndeclared,
-  refuseRenamed,
+  dropUndeclaredRows,
+  refuseRenamedNodes,
   registerBackends,
   startBackendsAsTheyAre,
   startFrontendsAsTheyAre,
-  stopChosen,
+  stopSelectedNodes,
 } from '../rules/repair.ts';
-import { drainWhatIsInTheWay, restartAgain, restartWhileEnoughVote, rollOut } from '../rules/roll.ts';
-import { blockedBy, firstOf, later, type Rule } from '../rules/rule.ts';
-import { startBackendsThatAreDown, startFrontendsThatAreDown } from '../rules/start-nodes.ts';
-import { awaitProxies, awaitTools, refreshIdle, removeTools, startTools } from '../rules/tools.ts';
 import {
-  bringBalanceBack,
-  bringBalanceBackAtEnd,
-  holdBalance,
-  makeImage,
-  makeImageOfOlder,
-  saveSwitches,
+  drainBackendsBlockingRestarts,
+  restartFrontendsBeforeShrinking,
+  restartSelectedNodes,
+  rollingRestart,
+} from '../rules/roll.ts';
+import { firstDecision, postpone, type Rule, refuseIfAny } from '../rules/rule.ts';
+import { startBackendsThatAreDown, startFrontendsThatAreDown } from '../rules/start-nodes.ts';
+import { awaitProxies, awaitTools, refreshToolMachines, removeTools, startTools } from '../rules/tools.ts';
+import {
+  createImageAfterDowngrade,
+  createImageBeforeReleaseChange,
+  restoreBalancing,
+  restoreBalancingAfterReleaseChange,
+  saveUpgradeSwitches,
+  suspendBalancing,
 } from '../rules/upgrade.ts';
 import type { Intent } from '../verbs.ts';
-import type { View } from '../world/situation.ts';
-import type { Next } from '../world/step.ts';
+import type { ClusterView } from '../world/situation.ts';
+import type { PlannerDecision } from '../world/step.ts';
 
 /**
  * Decides the next thing to do from one observation. It is pure, so a plan can be shown before a run starts, and a
  * killed run is repaired by asking again. The first rule with an answer decides. A deploy postpones what it cannot do
  * now, and goes on. A repair command refuses instead, because it has no other task.
  */
-export function next(v: View): Next {
+export function decideNext(v: ClusterView): PlannerDecision {
   const { intent } = v.request;
-  const held = ofSingleMachines(v);
-  const after: readonly Rule[] = held.length === 0 ? ORDERS[intent] : [() => later(held), ...ORDERS[intent]];
-  const decision = firstOf(after, withoutHeldMachines(v));
+  const held = singleMachineProblems(v);
+  const after: readonly Rule[] =
+    held.length === 0 ? RULES_BY_INTENT[intent] : [() => postpone(held), ...RULES_BY_INTENT[intent]];
+  const decision = firstDecision(after, withoutBlockedMachines(v));
   if (decision === null) return { kind: 'done' };
   const ends = intent === 'converge' && decision.kind === 'blocked' && decision.optional === true;
   return ends ? { kind: 'done', waiting: decision.problems } : decision;
@@ -87,11 +99,11 @@ export function next(v: View): Next {
 
 const CONVERGE: readonly Rule[] = [
   refuse,
-  stopWithoutData,
-  prepare,
+  stopBackendWithoutData,
+  uploadFilesAndPullImages,
   // Rules for a cluster without a leader.
   setPartialMetadataOfFounderAside,
-  found,
+  foundCluster,
   refuseLostMajority,
   coldStart,
   awaitLeader,
@@ -101,7 +113,7 @@ const CONVERGE: readonly Rule[] = [
   applyBySql('volume'),
   // After the storage volume, because the user gets a database for `--check-writes`.
   applyBySql('user'),
-  takeNewAddresses,
+  updateBackendAddresses,
   cancelDrains,
   setUnusableMetadataAside,
   setMetadataOfDroppedAside,
@@ -109,71 +121,71 @@ const CONVERGE: readonly Rule[] = [
   registerFrontends,
   awaitFrontends,
   // A new node needs the memory that others of its machine give up.
-  limitMemory,
+  applyMemoryLimits,
   addNodes,
   replaceLostBackends,
   giveUpLostDisks,
   startBackendsThatAreDown,
   addBackends,
   awaitBackends,
-  leaveOldData,
+  renameOldDataFolders,
   removeDeadFrontends,
-  withinRelease(applyBySql('set')),
-  restartWhileEnoughVote,
+  unlessReleaseChanges(applyBySql('set')),
+  restartFrontendsBeforeShrinking,
   changeRoles,
-  removeLeftovers,
+  removeLeftoverContainers,
   removeFrontends,
   applyBySql('label'),
-  leaveDeadBackends,
-  makeImage,
-  saveSwitches,
-  holdBalance,
+  removeDeadBackends,
+  createImageBeforeReleaseChange,
+  saveUpgradeSwitches,
+  suspendBalancing,
   // Restarts wait for tablets that the cluster repairs only with these settings.
-  makeImageOfOlder,
-  bringBalanceBackAtEnd,
-  drainWhatIsInTheWay,
-  copyData,
-  rollOut,
+  createImageAfterDowngrade,
+  restoreBalancingAfterReleaseChange,
+  drainBackendsBlockingRestarts,
+  copyBackendData,
+  rollingRestart,
   refreshFiles,
-  rememberPeers,
-  leaveDrift,
+  savePeerLists,
+  postponeUnfixableDrift,
   // A variable may be new in the release that has just been rolled out.
-  withinRelease(applyBySql('variables')),
+  unlessReleaseChanges(applyBySql('variables')),
   removeBackends,
   drainBackends,
   // The cluster needs none of these.
   startTools,
-  refreshIdle,
+  refreshToolMachines,
   awaitTools,
   removeTools,
   awaitDrains,
 ];
 
 /** Each repair command does only its own task, and nothing else that a deploy would do. */
-const ORDERS: Readonly<Record<Intent, readonly Rule[]>> = {
+const RULES_BY_INTENT: Readonly<Record<Intent, readonly Rule[]>> = {
   converge: CONVERGE,
-  restart: [refuseUnsafe, awaitLeader, readmitBackends, awaitStarted, restartAgain],
+  restart: [refuseUnsafe, awaitLeader, readmitBackends, awaitStartedNodes, restartSelectedNodes],
   register: [
     refuseUnsafe,
     awaitLeader,
-    refuseRenamed,
-    awaitRegistered,
+    refuseRenamedNodes,
+    awaitFirstHeartbeats,
     registerFrontends,
-    takeNewAddresses,
+    updateBackendAddresses,
     registerBackends,
   ],
-  drop: [refuseUnsafe, awaitLeader, refuseRenamed, dropUndeclared],
-  stop: [refuseUnsafe, stopChosen],
+  drop: [refuseUnsafe, awaitLeader, refuseRenamedNodes, dropUndeclaredRows],
+  stop: [refuseUnsafe, stopSelectedNodes],
   start: [
     refuseUnsafe,
     startFrontendsAsTheyAre,
-    awaitLeaderOfStarted,
+    awaitLeaderIfFrontendRuns,
     startBackendsAsTheyAre,
     readmitBackends,
-    awaitStarted,
+    awaitStartedNodes,
   ],
-  adopt: [refuseUnsafe, refuseDifferent, prepare, takeOver],
-  rebalance: [awaitLeaderToBalance, bringBalanceBack, readmitAfterFailure],
+  adopt: [refuseUnsafe, refuseMismatchedContainers, uploadFilesAndPullImages, adoptContainers],
+  rebalance: [awaitLeaderIfBalancingOff, restoreBalancing, readmitAfterFailure],
   reboot: [
     refuseUnsafe,
     refuseReboot,
@@ -182,18 +194,18 @@ const ORDERS: Readonly<Record<Intent, readonly Rule[]>> = {
     awaitLeader,
     startRebootedBackends,
     readmitBackends,
-    awaitStarted,
-    awaitRebooted,
+    awaitStartedNodes,
+    awaitRebootedNodes,
     awaitProxies,
     endReboots,
-    rebootNext,
+    rebootNextMachine,
   ],
 };
 
-function refuse(v: View): Next | null {
-  return blockedBy(refusals(v));
+function refuse(v: ClusterView): PlannerDecision | null {
+  return refuseIfAny(deployRefusals(v));
 }
 
-function refuseUnsafe(v: View): Next | null {
-  return blockedBy(unsafe(v));
+function refuseUnsafe(v: ClusterView): PlannerDecision | null {
+  return refuseIfAny(repairRefusals(v));
 }

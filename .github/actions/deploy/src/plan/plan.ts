@@ -1,16 +1,16 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
-import { withoutHeldMachines } from '../rules/held-machines.ts';
-import { STOP_WITHOUT_DATA } from '../rules/lost-disks.ts';
+import { withoutBlockedMachines } from '../rules/held-machines.ts';
+import { STOP_WITHOUT_DATA_TITLE } from '../rules/lost-disks.ts';
 import { afterWait } from '../world/after-heartbeats.ts';
 import { afterOperations } from '../world/operation.ts';
-import { containersOf } from '../world/place.ts';
-import { firstMemory, type Request, view } from '../world/situation.ts';
-import { asFailure, failures, type Postponed, type Step } from '../world/step.ts';
+import { allServicesOf } from '../world/place.ts';
+import { buildView, initialRunMemory, type RunRequest } from '../world/situation.ts';
+import { asFailure, failuresAmong, type PostponedChange, type Step } from '../world/step.ts';
 import type { World } from '../world/world.ts';
 import { planDigest } from './approval.ts';
-import { next } from './next.ts';
-import { rollout } from './rollout.ts';
+import { decideNext } from './next.ts';
+import { planBackendRollout } from './rollout.ts';
 
 export interface Wave {
   readonly title: string;
@@ -27,7 +27,7 @@ export interface Plan {
   /** Reasons why the plan cannot run, or cannot finish; [] if it can. */
   readonly problems: readonly Problem[];
   /** Changes that are left for a later run, each with the reason and with what would allow it. */
-  readonly waiting: readonly Postponed[];
+  readonly waiting: readonly PostponedChange[];
   /** Digest of what people approve: the compiled files, and each service's action and new digest. */
   readonly digest: string;
   /** The run waits for a drain, which may take days. */
@@ -41,17 +41,19 @@ export interface Plan {
 }
 
 /** A plan with more waves per machine and service than this never ends: the planner repeats itself. */
-const WAVES_EACH = 8;
+const MAX_WAVES_EACH = 8;
 
 /** Returns everything that a run would do from this world; throws if the planner repeats itself. */
-export function makePlan(desired: ClusterJson, world: World, request: Request): Plan {
-  const { problems, waiting, open, draining, waits, ...unfolded } = withUrgentStop(unfold(desired, world, request));
+export function makePlan(desired: ClusterJson, world: World, request: RunRequest): Plan {
+  const { problems, waiting, open, draining, waits, ...unfolded } = withUrgentStop(
+    simulateRun(desired, world, request),
+  );
   // If every change that needs the uploads is postponed, the uploads are useless.
   const isIdle = waiting.length > 0 && !open && unfolded.waves.every(isPreparation);
   const { waves, end } = isIdle ? { waves: [], end: world } : unfolded;
   const touched = new Set(waves.flatMap(wave => wave.steps.map(step => step.host)));
   // The plan cannot see past a wait that only the live cluster can end, so the run may touch any reachable machine.
-  const broken = new Set(failures(waiting).map(({ host }) => host));
+  const broken = new Set(failuresAmong(waiting).map(({ host }) => host));
   const may = (address: string) =>
     touched.has(address) || (open && world.hosts[address]?.known === true && !broken.has(address));
   const leaving = world.leaving.map(host => host.address);
@@ -59,31 +61,31 @@ export function makePlan(desired: ClusterJson, world: World, request: Request): 
   return { waves, problems, waiting, digest: planDigest(desired, waves), draining, waits, end, hosts };
 }
 
-type Unfolded = Omit<Plan, 'digest' | 'hosts'> & { readonly open: boolean };
+type SimulatedRun = Omit<Plan, 'digest' | 'hosts'> & { readonly open: boolean };
 
 /** Turns refusals into failures at the end of the run if the plan stops a BE without data: that stop must happen. */
-const withUrgentStop = (plan: Unfolded): Unfolded =>
-  plan.waves.some(({ title }) => title === STOP_WITHOUT_DATA)
+const withUrgentStop = (plan: SimulatedRun): SimulatedRun =>
+  plan.waves.some(({ title }) => title === STOP_WITHOUT_DATA_TITLE)
     ? { ...plan, problems: [], waiting: [...plan.waiting, ...plan.problems.map(asFailure)] }
     : plan;
 
 const isPreparation = ({ steps }: Wave): boolean => steps.every(({ action }) => action === 'prepare');
 
 /** Returns the waves and the world after them. `open`: they end at a wait that only the live cluster can end. */
-export function unfold(desired: ClusterJson, world: World, request: Request): Unfolded {
+export function simulateRun(desired: ClusterJson, world: World, request: RunRequest): SimulatedRun {
   const waves: Wave[] = [];
-  const memory = firstMemory(world);
+  const memory = initialRunMemory(world);
   let problems: readonly Problem[] = [];
-  let waiting: readonly Postponed[] = [];
+  let waiting: readonly PostponedChange[] = [];
   let open = false;
   let draining = false;
   let waits = false;
   let at = world;
   const hosts = [...desired.hosts, ...world.leaving];
-  const limit = WAVES_EACH * (hosts.length + hosts.flatMap(containersOf).length);
+  const limit = MAX_WAVES_EACH * (hosts.length + hosts.flatMap(allServicesOf).length);
   for (;;) {
-    const v = view({ desired, world: at, request, memory });
-    const decision = next(v);
+    const v = buildView({ desired, world: at, request, memory });
+    const decision = decideNext(v);
     if (decision.kind === 'done') {
       waiting = decision.waiting ?? [];
       break;
@@ -107,7 +109,7 @@ export function unfold(desired: ClusterJson, world: World, request: Request): Un
     }
     // The run waits for a drain only after its optional waves, so those are not left to a later run.
     const later = draining && decision.optional !== true;
-    const all = rollout(withoutHeldMachines(v), decision);
+    const all = planBackendRollout(withoutBlockedMachines(v), decision);
     for (const { title, steps, meets } of all?.waves ?? [{ ...decision, meets: at }])
       waves.push({ title, steps, meets, ...(later ? { later } : {}) });
     draining ||= decision.steps.some(step => step.action === 'drain');

@@ -1,6 +1,6 @@
 import type { Problem } from '../error.ts';
-import { allHold } from '../world/gates.ts';
-import type { View } from '../world/situation.ts';
+import { whyAnyGateFails } from '../world/gates.ts';
+import type { ClusterView } from '../world/situation.ts';
 import { type Step, stepTitle } from '../world/step.ts';
 
 /**
@@ -9,7 +9,7 @@ import { type Step, stepTitle } from '../world/step.ts';
  * @param locked addresses of the hosts whose lock this run holds
  * @returns why the step must not start; null: it may
  */
-export function refuseStep(step: Step, v: View, locked: ReadonlySet<string>): Problem | null {
+export function whyStepMustNotStart(step: Step, v: ClusterView, locked: ReadonlySet<string>): Problem | null {
   const title = stepTitle(step);
   const refuse = (code: Problem['code'], message: string, hint: string): Problem => ({
     code,
@@ -18,7 +18,7 @@ export function refuseStep(step: Step, v: View, locked: ReadonlySet<string>): Pr
     message,
     hint,
   });
-  const reason = allHold(step.gates, v);
+  const reason = whyAnyGateFails(step.gates, v);
   if (reason !== null)
     return refuse(
       'E_GATE',

@@ -1,20 +1,20 @@
 import { isDeepStrictEqual } from 'node:util';
-import { readmitAfter } from '../rules/blacklist.ts';
-import { awaitsMemory } from '../rules/memory.ts';
-import { rollBackends } from '../rules/roll.ts';
-import { isTrial, towardsRelease } from '../rules/upgrade.ts';
-import { afterHeartbeats, withHealth } from '../world/after-heartbeats.ts';
-import { movesOf } from '../world/data-moves.ts';
+import { readmitWaveAfter } from '../rules/blacklist.ts';
+import { waitsForDrainedMemory } from '../rules/memory.ts';
+import { restartNextBackends } from '../rules/roll.ts';
+import { needsCanaryBackend, restartWithNewRelease } from '../rules/upgrade.ts';
+import { afterHeartbeats, withHealthyContainers } from '../world/after-heartbeats.ts';
+import { pendingDataMoves } from '../world/data-moves.ts';
 import { afterOperation, type Operation } from '../world/operation.ts';
-import { type BeNode, stale, up, type View } from '../world/situation.ts';
-import type { Next } from '../world/step.ts';
-import { type BackendRow, type HostWorld, type Known, known, nodeKey, type World } from '../world/world.ts';
+import { type BeNode, type ClusterView, isNodeUp, needsNewDefinition } from '../world/situation.ts';
+import type { PlannerDecision } from '../world/step.ts';
+import { type BackendRow, type Known, known, nodeKey, type ObservedMachine, type World } from '../world/world.ts';
 
-type Decision = Extract<Next, { kind: 'wave' }>;
+type WaveDecision = Extract<PlannerDecision, { kind: 'wave' }>;
 
 /** Waves with the worlds at their start, and the world after the last one. */
 interface Rollout {
-  readonly waves: readonly (Decision & { readonly meets: World })[];
+  readonly waves: readonly (WaveDecision & { readonly meets: World })[];
   readonly end: World;
 }
 
@@ -22,13 +22,14 @@ interface Rollout {
  * Returns this wave and all that follow until every BE has its new definition; null if they must be decided one by one.
  * While all these BEs work, no wave affects the next one, so one view serves hundreds of waves.
  */
-export function rollout(v: View, first: Decision): Rollout | null {
-  const differ = v.backends.filter(stale);
-  if (v.request.intent !== 'converge' || isTrial(v)) return null;
-  if (differ.some(node => movesOf(node.service, node.machine).length > 0 || awaitsMemory(v, node))) return null;
+export function planBackendRollout(v: ClusterView, first: WaveDecision): Rollout | null {
+  const differ = v.backends.filter(needsNewDefinition);
+  if (v.request.intent !== 'converge' || needsCanaryBackend(v)) return null;
+  if (differ.some(node => pendingDataMoves(node.service, node.machine).length > 0 || waitsForDrainedMemory(v, node)))
+    return null;
   // The drain of a BE that stays is cancelled once it has its new definition.
-  if (!differ.every(node => up(node, v.memory) && node.row?.system_decommissioned === false)) return null;
-  if (!isDeepStrictEqual(rollBackends(v, differ, towardsRelease(v)), first)) return null;
+  if (!differ.every(node => isNodeUp(node, v.memory) && node.row?.system_decommissioned === false)) return null;
+  if (!isDeepStrictEqual(restartNextBackends(v, differ, restartWithNewRelease(v)), first)) return null;
   const decisions = decisionsOver(v, differ);
   if (decisions === null) return null;
   const actions = new Set(decisions.flatMap(({ steps }) => steps.map(step => step.action)));
@@ -48,25 +49,25 @@ export function rollout(v: View, first: Decision): Rollout | null {
   return { waves, end };
 }
 
-function decisionsOver(v: View, differ: readonly BeNode[]): readonly Decision[] | null {
-  const roll = towardsRelease(v);
-  const decisions: Decision[] = [];
+function decisionsOver(v: ClusterView, differ: readonly BeNode[]): readonly WaveDecision[] | null {
+  const roll = restartWithNewRelease(v);
+  const decisions: WaveDecision[] = [];
   for (let left = differ; left.length > 0; ) {
-    const decision = rollBackends(v, left, roll);
+    const decision = restartNextBackends(v, left, roll);
     if (decision?.kind !== 'wave') return null;
     decisions.push(decision);
     const done = keysOf(decision);
-    const readmission = readmitAfter(decision.steps, left);
+    const readmission = readmitWaveAfter(decision.steps, left);
     if (readmission?.kind === 'wave') decisions.push(readmission);
     left = left.filter(node => !done.has(node.key));
   }
   return decisions;
 }
 
-const statementsOf = ({ steps }: Decision): Operation[] =>
+const statementsOf = ({ steps }: WaveDecision): Operation[] =>
   steps.flatMap(step => step.operations).filter(({ kind }) => kind === 'sql');
 
-const keysOf = ({ steps }: Decision): ReadonlySet<string> =>
+const keysOf = ({ steps }: WaveDecision): ReadonlySet<string> =>
   new Set(steps.map(({ host, service }) => nodeKey(host ?? '', service ?? '')));
 
 /** Whether only these BEs and their machines differ between the two worlds. */
@@ -88,22 +89,22 @@ const withoutBackends = (world: World) => ({
 });
 
 /** Returns the machines after this wave, whose BEs answer again. */
-function hostsAfter({ steps }: Decision, { desired, world }: View, before: World['hosts']): World['hosts'] {
+function hostsAfter({ steps }: WaveDecision, { desired, world }: ClusterView, before: World['hosts']): World['hosts'] {
   const hosts = { ...before };
   for (const { host, operations } of steps) {
     const address = host ?? '';
     for (const operation of operations) {
       // Given all machines, `afterOperation` would copy their whole record.
-      const alone = { ...world, hosts: { [address]: hosts[address] as Known<HostWorld> } };
+      const alone = { ...world, hosts: { [address]: hosts[address] as Known<ObservedMachine> } };
       const machine = afterOperation(operation, desired, alone).hosts[address];
-      if (machine?.known === true) hosts[address] = known(withHealth(machine.value, address, world.answers));
+      if (machine?.known === true) hosts[address] = known(withHealthyContainers(machine.value, address, world.answers));
     }
   }
   return hosts;
 }
 
 /** Returns the rows after this wave: each of its BEs gets its row from the end of the rollout. */
-function rowsAfter(decision: Decision, v: View, { cluster }: World, end: World): World['cluster'] {
+function rowsAfter(decision: WaveDecision, v: ClusterView, { cluster }: World, end: World): World['cluster'] {
   if (!cluster.known) return cluster;
   const keys = keysOf(decision);
   const done = new Set(v.backends.filter(node => keys.has(node.key)).map(node => node.row));

@@ -1,13 +1,13 @@
-import { kindOf } from '#compiler/emit/next-restart.ts';
+import { nodeKindOfService } from '#compiler/emit/next-restart.ts';
 import type { Operation } from '../world/operation.ts';
-import { type Action, RESTARTS, type Step } from '../world/step.ts';
+import { RESTART_ACTIONS, type Step, type StepAction } from '../world/step.ts';
 import type { Wave } from './plan.ts';
 
 /** The expected time of one step, in seconds after the start of the plan. */
-export interface Bar {
+export interface TimelineBar {
   readonly host: string | null;
   readonly service: string | null;
-  readonly action: Action;
+  readonly action: StepAction;
   readonly from: number;
   readonly to: number;
   /** A longer step runs at the same time, so this one does not add to the duration. */
@@ -20,7 +20,7 @@ export interface Bar {
  * pulls and the tablets of a drain are not included, because nobody can predict their time. The same is true for
  * commands before a reboot; a reboot counts as two minutes.
  */
-const SECONDS: Readonly<Record<Action, number>> = {
+const SECONDS: Readonly<Record<StepAction, number>> = {
   prepare: 0,
   found: 16,
   join: 20,
@@ -77,10 +77,10 @@ const isTrial = (one: Operation): boolean => one.kind === 'sql' && 'trial' in on
 const BE_EXIT = 13;
 
 const restartsBackend = ({ action, service }: Pick<Step, 'action' | 'service'>): boolean =>
-  RESTARTS.has(action) && service !== null && kindOf(service) === 'be';
+  RESTART_ACTIONS.has(action) && service !== null && nodeKindOfService(service) === 'be';
 
 /** Bytes that a busy machine copies in a second from one disk to another. */
-const COPIED = 100 * 2 ** 20;
+const COPY_BYTES_PER_SECOND = 100 * 2 ** 20;
 
 /** Returns the expected seconds of one step on a node with little data. Only a copy's time depends on the data size. */
 export const expectedSeconds = ({
@@ -92,17 +92,20 @@ export const expectedSeconds = ({
   (restartsBackend({ action, service }) ? BE_EXIT : 0) +
   (operations.some(operation => 'graceful' in operation) ? GRACEFUL_EXIT : 0) +
   (operations.some(isTrial) ? TRIAL : 0) +
-  operations.reduce((sum, one) => sum + (one.kind === 'copyData' ? Math.round((one.bytes ?? 0) / COPIED) : 0), 0);
+  operations.reduce(
+    (sum, one) => sum + (one.kind === 'copyData' ? Math.round((one.bytes ?? 0) / COPY_BYTES_PER_SECOND) : 0),
+    0,
+  );
 
 /** When each step is expected to run. The steps of a wave start together, after the previous wave. */
-export function timeline(waves: readonly Pick<Wave, 'steps' | 'later'>[]): Bar[] {
+export function planTimeline(waves: readonly Pick<Wave, 'steps' | 'later'>[]): TimelineBar[] {
   let from = 0;
   return waves
     .filter(wave => !wave.later)
     .flatMap(({ steps }) => {
       const bars = steps
         .filter(step => SECONDS[step.action] > 0)
-        .map((step): Bar => {
+        .map((step): TimelineBar => {
           const { host, service, action } = step;
           return { host, service, action, from, to: from + expectedSeconds(step) };
         });

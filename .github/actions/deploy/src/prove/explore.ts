@@ -1,14 +1,28 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { next } from '../plan/next.ts';
+import { decideNext } from '../plan/next.ts';
 import { afterHeartbeats, afterWait } from '../world/after-heartbeats.ts';
-import { operationText, outcomes, rememberOperation } from '../world/operation.ts';
-import { placesOf } from '../world/place.ts';
-import { firstMemory, type GrowingMemory, type Memory, type Node, type Request, view } from '../world/situation.ts';
-import { type Next, type Step, stepTitle } from '../world/step.ts';
+import { operationOutcomes, operationText, rememberOperation } from '../world/operation.ts';
+import { placementsOf } from '../world/place.ts';
+import {
+  buildView,
+  type ClusterNode,
+  initialRunMemory,
+  type MutableRunMemory,
+  type RunMemory,
+  type RunRequest,
+} from '../world/situation.ts';
+import { type PlannerDecision, type Step, stepTitle } from '../world/step.ts';
 import type { World } from '../world/world.ts';
-import { leftBlacklisted } from './blacklisted.ts';
-import { back, isUnheardSomewhere, possible, sentence, strike, type Truth } from './fault.ts';
-import { violations } from './invariants.ts';
+import { nodeLeftBlacklisted } from './blacklisted.ts';
+import {
+  anyNodeMissesHeartbeats,
+  describeFault,
+  type GroundTruth,
+  injectFault,
+  possibleFaults,
+  recoverMachines,
+} from './fault.ts';
+import { invariantViolations } from './invariants.ts';
 import { stateKey } from './state-key.ts';
 
 export interface Exploration {
@@ -19,7 +33,7 @@ export interface Exploration {
   readonly story: readonly string[] | null;
 }
 
-export interface Bounds {
+export interface ExplorationBounds {
   /** The most faults in one story. */
   readonly faults: number;
   /** The most states to check. */
@@ -30,8 +44,8 @@ export interface Bounds {
   readonly safetyOnly?: boolean;
 }
 
-interface State extends Truth {
-  readonly memory: Memory;
+interface State extends GroundTruth {
+  readonly memory: RunMemory;
   readonly faults: number;
   /** A fault happened that only a person can fix, so a refusal is the right answer. */
   readonly wounded: boolean;
@@ -39,7 +53,7 @@ interface State extends Truth {
 }
 
 /** A state with its key, which no other state has. */
-interface Place extends State {
+interface KeyedState extends State {
   readonly key: string;
 }
 
@@ -48,36 +62,43 @@ interface Place extends State {
  * repeats itself, or gives up although nothing is broken. A killed runner, an interrupted command and a lost answer
  * count as one fault each, like a crash. The search is breadth-first, so that it finds the shortest story.
  */
-export function explore(desired: ClusterJson, world: World, request: Request, bounds: Bounds): Exploration {
+export function exploreStates(
+  desired: ClusterJson,
+  world: World,
+  request: RunRequest,
+  bounds: ExplorationBounds,
+): Exploration {
   const start: State = {
     world,
     away: {},
-    memory: firstMemory(world),
+    memory: initialRunMemory(world),
     faults: bounds.faults,
-    wounded: next(view({ desired, world, request, memory: firstMemory(world) })).kind === 'blocked',
+    wounded: decideNext(buildView({ desired, world, request, memory: initialRunMemory(world) })).kind === 'blocked',
     came: null,
   };
   const first = { ...start, key: keyOf(desired, start) };
   const seen = new Set([first.key]);
-  const queue: Place[] = [first];
+  const queue: KeyedState[] = [first];
   const path = new Map<string, string>();
-  const failed = (state: State, decision: Next, wrong: string): Exploration => ({
+  const failed = (state: State, decision: PlannerDecision, wrong: string): Exploration => ({
     states: queue.length,
     exhaustive: false,
-    story: told(state, decision, wrong),
+    story: counterexample(state, decision, wrong),
   });
   let exhaustive = true;
   for (let at = 0; at < queue.length; at += 1) {
-    const state = queue[at] as Place;
-    const decision = next(view({ desired, world: state.world, request, memory: state.memory }));
+    const state = queue[at] as KeyedState;
+    const decision = decideNext(buildView({ desired, world: state.world, request, memory: state.memory }));
     const wrong =
-      decision.kind === 'wave' || bounds.safetyOnly !== true ? judged(desired, state, decision, request) : null;
+      decision.kind === 'wave' || bounds.safetyOnly !== true
+        ? violationOfDecision(desired, state, decision, request)
+        : null;
     if (wrong !== null) return failed(state, decision, wrong);
     const after = successors(desired, state, decision);
-    for (const following of [...after, ...struck(desired, state)]) {
+    for (const following of [...after, ...statesAfterFaults(desired, state)]) {
       const key = keyOf(desired, following);
       if (following === after[0] && key !== state.key) path.set(state.key, key);
-      else if (following === after[0] && decision.kind === 'wave') return failed(state, decision, UNSEEN);
+      else if (following === after[0] && decision.kind === 'wave') return failed(state, decision, STEP_WITHOUT_EFFECT);
       if (seen.has(key)) continue;
       if (queue.length >= bounds.limit) {
         exhaustive = false;
@@ -88,17 +109,17 @@ export function explore(desired: ClusterJson, world: World, request: Request, bo
     }
   }
   if (bounds.safetyOnly === true) return { states: queue.length, exhaustive, story: null };
-  const circle = inCircles(path);
+  const circle = statesInCycles(path);
   const caught = queue.find(({ key }) => circle.has(key));
-  const story = caught === undefined ? null : [...way(caught), 'from there it goes round in circles'];
+  const story = caught === undefined ? null : [...eventsLeadingTo(caught), 'from there it goes round in circles'];
   return { states: queue.length, exhaustive, story };
 }
 
 /** The search would mistake the state after such a step for one that it has checked, and end as if it were complete. */
-const UNSEEN = 'the proof sees no effect of a step, so it cannot judge the steps after it';
+const STEP_WITHOUT_EFFECT = 'the proof sees no effect of a step, so it cannot judge the steps after it';
 
 /** States that a run without faults reaches again and again. */
-function inCircles(path: ReadonlyMap<string, string>): Set<string> {
+function statesInCycles(path: ReadonlyMap<string, string>): Set<string> {
   const ends = new Set<string>();
   const circle = new Set<string>();
   for (const begin of path.keys()) {
@@ -117,38 +138,46 @@ function inCircles(path: ReadonlyMap<string, string>): Set<string> {
 const keyOf = (desired: ClusterJson, state: State): string =>
   `${stateKey(desired, state)}|${Object.keys(state.memory.started).sort()}|${JSON.stringify(state.memory.images)}|${state.memory.rebooting}|${state.memory.tried}|${state.faults}|${state.wounded}`;
 
-function judged(desired: ClusterJson, state: State, decision: Next, request: Request): string | null {
+function violationOfDecision(
+  desired: ClusterJson,
+  state: State,
+  decision: PlannerDecision,
+  request: RunRequest,
+): string | null {
   switch (decision.kind) {
     case 'wave':
-      return violations(desired, state, decision.steps)[0] ?? null;
+      return invariantViolations(desired, state, decision.steps)[0] ?? null;
     case 'blocked':
       return state.wounded || Object.keys(state.away).length > 0
         ? null
         : `it gives up though nothing is broken: ${decision.problems.map(one => one.message).join(' ')}`;
     case 'wait':
-      return stands(desired, state) && decision.days !== true && !state.wounded && Object.keys(state.away).length === 0
+      return waitChangesNothing(desired, state) &&
+        decision.days !== true &&
+        !state.wounded &&
+        Object.keys(state.away).length === 0
         ? `it waits for ever: ${decision.reason}`
         : null;
     case 'done':
       // A run may leave for later what only a person can fix.
-      return state.wounded && decision.waiting !== undefined ? null : unfinished(desired, state, request);
+      return state.wounded && decision.waiting !== undefined ? null : leftUndone(desired, state, request);
   }
 }
 
-const stands = (desired: ClusterJson, { world }: State): boolean =>
+const waitChangesNothing = (desired: ClusterJson, { world }: State): boolean =>
   stateKey(desired, { world, away: {} }) === stateKey(desired, { world: afterWait(desired, world), away: {} });
 
-const READMITS: ReadonlySet<Request['intent']> = new Set(['converge', 'restart', 'reboot']);
+const READMITS: ReadonlySet<RunRequest['intent']> = new Set(['converge', 'restart', 'reboot']);
 
 /** Returns what a run has left undone although the planner says `done`; null if everything is as requested. */
-function unfinished(desired: ClusterJson, { world, memory, away }: State, request: Request): string | null {
+function leftUndone(desired: ClusterJson, { world, memory, away }: State, request: RunRequest): string | null {
   if (
     request.hosts === null &&
     request.service === null &&
     READMITS.has(request.intent) &&
     Object.keys(away).length === 0
   ) {
-    const out = leftBlacklisted(desired, world);
+    const out = nodeLeftBlacklisted(desired, world);
     if (out !== null) return `it says that it is done, and ${out} is still blacklisted`;
   }
   if (request.intent === 'reboot' && Object.keys(away).length === 0) {
@@ -160,7 +189,7 @@ function unfinished(desired: ClusterJson, { world, memory, away }: State, reques
     return left === undefined ? null : `it says that it is done, and ${left.address} has not rebooted`;
   }
   if (request.intent !== 'converge' || request.hosts !== null || Object.keys(away).length > 0) return null;
-  const v = view({ desired, world, request, memory });
+  const v = buildView({ desired, world, request, memory });
   const missing = [...v.frontends, ...v.backends].find(
     node =>
       node.row?.alive !== true || (node.container?.digest !== node.service.digest && mayRestart(desired, world, node)),
@@ -169,7 +198,7 @@ function unfinished(desired: ClusterJson, { world, memory, away }: State, reques
   const switched = v.frontends.find(node => node.machine?.fe.state.switches != null);
   if (switched !== undefined || Object.values(world.switches).some(one => one.tablet_sched_disable_balance === 'true'))
     return 'it says that it is done, and tablets are not balanced as before';
-  const idle = placesOf(desired.hosts).tools.find(({ host, service, key }) => {
+  const idle = placementsOf(desired.hosts).tools.find(({ host, service, key }) => {
     const container = v.machines.get(host.address)?.containers.find(one => one.service === service.name);
     const answer = world.answers[key];
     return !host.maintenance && !(container?.digest === service.digest && answer?.known === true && answer.value);
@@ -183,7 +212,7 @@ function unfinished(desired: ClusterJson, { world, memory, away }: State, reques
 function mayRestart(
   desired: ClusterJson,
   world: World,
-  { host: { address: host }, service, container }: Node,
+  { host: { address: host }, service, container }: ClusterNode,
 ): boolean {
   const { name, digest } = service;
   const expects = container?.digest ?? null;
@@ -192,45 +221,45 @@ function mayRestart(
     operations: [{ kind: 'activate', host, service: name, expects, digest }],
   };
   // The leader may miss heartbeats of the node for a while, but clients do not.
-  return violations(desired, { world: afterHeartbeats(desired, world), away: {} }, [restart]).length === 0;
+  return invariantViolations(desired, { world: afterHeartbeats(desired, world), away: {} }, [restart]).length === 0;
 }
 
 /** The next states without a fault, and one for each point where the run can be killed. */
-function successors(desired: ClusterJson, state: State, decision: Next): State[] {
+function successors(desired: ClusterJson, state: State, decision: PlannerDecision): State[] {
   if (decision.kind === 'wait') {
     const world = afterWait(desired, state.world);
     const came = { from: state, by: `some time passes until ${decision.reason}` };
-    return [{ ...state, world, came }, ...returned(desired, state)];
+    return [{ ...state, world, came }, ...statesAfterRecovery(desired, state)];
   }
-  if (decision.kind !== 'wave') return returned(desired, state);
-  return wave(desired, state, decision.steps);
+  if (decision.kind !== 'wave') return statesAfterRecovery(desired, state);
+  return statesAfterWave(desired, state, decision.steps);
 }
 
 /** Machines that were down come back, and the leader hears from all nodes again. Then a new run begins. */
-function returned(desired: ClusterJson, state: State): State[] {
+function statesAfterRecovery(desired: ClusterJson, state: State): State[] {
   const names = Object.keys(state.away);
-  if (names.length === 0 && !isUnheardSomewhere(state)) return [];
-  const truth = back(desired, state);
+  if (names.length === 0 && !anyNodeMissesHeartbeats(state)) return [];
+  const truth = recoverMachines(desired, state);
   const what = names.length === 0 ? 'the leader hears of all again' : `${names.join(', ')} is back`;
   const came = { from: state, by: `${what}, and a new run begins` };
-  return [{ ...state, ...truth, memory: firstMemory(truth.world), came }];
+  return [{ ...state, ...truth, memory: initialRunMemory(truth.world), came }];
 }
 
-function wave(desired: ClusterJson, state: State, steps: readonly Step[]): State[] {
+function statesAfterWave(desired: ClusterJson, state: State, steps: readonly Step[]): State[] {
   const found: State[] = [];
-  const memory: GrowingMemory = { ...state.memory, started: { ...state.memory.started } };
+  const memory: MutableRunMemory = { ...state.memory, started: { ...state.memory.started } };
   let world = state.world;
   let said = '';
   for (const step of steps) {
     for (const operation of step.operations) {
-      const { done, cutOff } = outcomes(operation, desired, world);
+      const { done, cutOff } = operationOutcomes(operation, desired, world);
       if (state.faults > 0) {
         for (const torn of cutOff) found.push(killed(state, torn, `${said}the runner is killed in ${stepTitle(step)}`));
         found.push(
           killed(state, done, `${said}the runner is killed after ${operationText(operation)} in ${stepTitle(step)}`),
         );
         if (operation.kind === 'reboot') {
-          const truth = strike({ kind: 'host-down', host: operation.host }, desired, { ...state, world: done });
+          const truth = injectFault({ kind: 'host-down', host: operation.host }, desired, { ...state, world: done });
           const by = `${said}the runner is killed while ${operation.host} boots`;
           found.push({ ...killed(state, truth.world, by), away: truth.away });
         }
@@ -247,29 +276,29 @@ function wave(desired: ClusterJson, state: State, steps: readonly Step[]): State
 const killed = (state: State, world: World, by: string): State => ({
   ...state,
   world,
-  memory: firstMemory(world),
+  memory: initialRunMemory(world),
   faults: state.faults - 1,
   came: { from: state, by: `${by}, and a new run begins` },
 });
 
-function struck(desired: ClusterJson, state: State): State[] {
+function statesAfterFaults(desired: ClusterJson, state: State): State[] {
   if (state.faults === 0) return [];
-  return possible(state).map(fault => ({
+  return possibleFaults(state).map(fault => ({
     ...state,
-    ...strike(fault, desired, state),
+    ...injectFault(fault, desired, state),
     faults: state.faults - 1,
     wounded: state.wounded || fault.kind === 'metadata-lost' || fault.kind === 'disk-full',
-    came: { from: state, by: sentence(fault) },
+    came: { from: state, by: describeFault(fault) },
   }));
 }
 
-function way(state: State): string[] {
+function eventsLeadingTo(state: State): string[] {
   const steps: string[] = [];
   for (let at: State | null = state; at?.came != null; at = at.came.from) steps.unshift(at.came.by);
   return steps;
 }
 
-function told(state: State, decision: Next, wrong: string): string[] {
+function counterexample(state: State, decision: PlannerDecision, wrong: string): string[] {
   const last = decision.kind === 'wave' ? [`the run would ${decision.steps.map(stepTitle).join(', ')}`] : [];
-  return [...way(state), ...last, wrong];
+  return [...eventsLeadingTo(state), ...last, wrong];
 }

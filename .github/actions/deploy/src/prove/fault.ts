@@ -1,21 +1,21 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { afterHeartbeats } from '../world/after-heartbeats.ts';
-import { ledBy, onHost, withFe } from '../world/change-world.ts';
-import { isUnheard, newestHeartbeat } from '../world/heartbeat.ts';
-import { stopped } from '../world/machine-operations.ts';
+import { updateFeData, updateMachine, withNewLeader } from '../world/change-world.ts';
+import { missesHeartbeats, newestHeartbeat } from '../world/heartbeat.ts';
+import { withStoppedContainer } from '../world/machine-operations.ts';
 import {
   type BackendRow,
   type FrontendRow,
-  type HostWorld,
   known,
   nodeKey,
+  type ObservedMachine,
   unknown,
   type World,
 } from '../world/world.ts';
 
 /** A failure between two steps that nobody causes on purpose. */
-export type Fault =
+export type SimulatedFault =
   /** The process ends and stays down. */
   | { readonly kind: 'crash'; readonly host: string; readonly service: string }
   | { readonly kind: 'host-down'; readonly host: string }
@@ -29,14 +29,14 @@ export type Fault =
   | { readonly kind: 'unheard'; readonly host: string; readonly port: number };
 
 /** An observed world, and the real state of the machines that are down in it, which the planner cannot see. */
-export interface Truth {
+export interface GroundTruth {
   readonly world: World;
-  readonly away: Readonly<Record<string, HostWorld>>;
+  readonly away: Readonly<Record<string, ObservedMachine>>;
   /** Unhealthy tablets before the run's first step; absent if the check does not need them. */
   readonly unhealthy_before?: number;
 }
 
-export function sentence(fault: Fault): string {
+export function describeFault(fault: SimulatedFault): string {
   switch (fault.kind) {
     case 'crash':
       return `${fault.service} on ${fault.host} crashes`;
@@ -54,12 +54,12 @@ export function sentence(fault: Fault): string {
 }
 
 /** Returns every fault that can happen in this world. */
-export function possible({ world }: Truth): Fault[] {
-  const machines = Object.entries(world.hosts).flatMap(([host, answer]): Fault[] => {
+export function possibleFaults({ world }: GroundTruth): SimulatedFault[] {
+  const machines = Object.entries(world.hosts).flatMap(([host, answer]): SimulatedFault[] => {
     if (!answer.known) return [];
     const running = answer.value.containers.filter(one => one.state === 'running').map(one => one.service);
     return [
-      ...running.map((service): Fault => ({ kind: 'crash', host, service })),
+      ...running.map((service): SimulatedFault => ({ kind: 'crash', host, service })),
       ...(running.length > 0 ? [{ kind: 'host-down', host } as const] : []),
       ...(answer.value.fe.meta === 'whole' ? [{ kind: 'metadata-lost', host } as const] : []),
       ...(running.includes('starrocks-fe') ? [{ kind: 'disk-full', host } as const] : []),
@@ -78,23 +78,23 @@ export function possible({ world }: Truth): Fault[] {
   ].filter(row => row.alive && row.last_heartbeat !== null);
   return [
     ...machines,
-    ...followers.map((row): Fault => ({ kind: 'leader-moves', host: row.host })),
-    ...beats.map(({ host, port }): Fault => ({ kind: 'unheard', host, port })),
+    ...followers.map((row): SimulatedFault => ({ kind: 'leader-moves', host: row.host })),
+    ...beats.map(({ host, port }): SimulatedFault => ({ kind: 'unheard', host, port })),
   ];
 }
 
-export function strike(fault: Fault, desired: ClusterJson, truth: Truth): Truth {
+export function injectFault(fault: SimulatedFault, desired: ClusterJson, truth: GroundTruth): GroundTruth {
   switch (fault.kind) {
     case 'crash':
       return { ...truth, world: afterHeartbeats(desired, exited(truth.world, fault.host, fault.service)) };
     case 'host-down':
       return hostDown(fault.host, desired, truth);
     case 'leader-moves':
-      return { ...truth, world: ledBy(truth.world, fault.host) };
+      return { ...truth, world: withNewLeader(truth.world, fault.host) };
     case 'metadata-lost': {
       const world = exited(truth.world, fault.host, 'starrocks-fe');
-      const wiped = onHost(world, fault.host, machine =>
-        withFe(machine, fe => ({ ...fe, meta: 'empty', cluster_id: null })),
+      const wiped = updateMachine(world, fault.host, machine =>
+        updateFeData(machine, fe => ({ ...fe, meta: 'empty', cluster_id: null })),
       );
       return { ...truth, world: afterHeartbeats(desired, wiped) };
     }
@@ -106,15 +106,15 @@ export function strike(fault: Fault, desired: ClusterJson, truth: Truth): Truth 
 }
 
 /** Brings back all machines that were down. Their containers start on their own. */
-export function back(desired: ClusterJson, { world, away }: Truth): Truth {
+export function recoverMachines(desired: ClusterJson, { world, away }: GroundTruth): GroundTruth {
   const hosts = Object.fromEntries(Object.entries(away).map(([host, machine]) => [host, known(machine)]));
   return { world: afterHeartbeats(desired, { ...world, hosts: { ...world.hosts, ...hosts } }), away: {} };
 }
 
 const exited = (world: World, host: string, service: string): World =>
-  onHost(world, host, machine => stopped(machine, service));
+  updateMachine(world, host, machine => withStoppedContainer(machine, service));
 
-function hostDown(host: string, desired: ClusterJson, { world, away }: Truth): Truth {
+function hostDown(host: string, desired: ClusterJson, { world, away }: GroundTruth): GroundTruth {
   const answer = world.hosts[host];
   if (answer?.known !== true) return { world, away };
   // The leader's rows must show the nodes dead, so their processes end before the machine becomes unreachable.
@@ -134,23 +134,23 @@ function withoutRoom(world: World, desired: ClusterJson, host: string): World {
   const fe = desired.hosts.find(one => one.address === host)?.fe;
   const folders = fe?.folders.filter(folder => folder.use === 'meta') ?? [];
   const full = folders.map(folder => ({ path: folder.host, free: 0, total: 1, access: 'writable' as const }));
-  return onHost(exited(world, host, 'starrocks-fe'), host, machine => ({ ...machine, disks: full }));
+  return updateMachine(exited(world, host, 'starrocks-fe'), host, machine => ({ ...machine, disks: full }));
 }
 
 /** Heartbeat times so far apart that a node with the first one counts as missed. `afterHeartbeats` replaces them. */
 const [LAST_BEAT, OTHERS_BEAT] = ['2026-01-01 00:00:00', '2026-01-01 00:01:00'];
 
 /** Whether the leader misses heartbeats of a node that is alive. This ends without help. */
-export function isUnheardSomewhere({ world: { cluster } }: Truth): boolean {
+export function anyNodeMissesHeartbeats({ world: { cluster } }: GroundTruth): boolean {
   if (!cluster.known) return false;
   const { frontends, backends } = cluster.value;
   return [frontends, backends].some(rows => {
     const newest = newestHeartbeat(rows);
-    return rows.some(row => row.alive && isUnheard(row, newest));
+    return rows.some(row => row.alive && missesHeartbeats(row, newest));
   });
 }
 
-function withoutBeats(world: World, { host, port }: Extract<Fault, { kind: 'unheard' }>): World {
+function withoutBeats(world: World, { host, port }: Extract<SimulatedFault, { kind: 'unheard' }>): World {
   if (!world.cluster.known) return world;
   const rows = world.cluster.value;
   const heard = <Row extends FrontendRow | BackendRow>(row: Row, at: number): Row =>

@@ -1,31 +1,31 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { groupBy } from '../group-by.ts';
 import { afterHeartbeats } from '../world/after-heartbeats.ts';
-import { majority, replicasAway } from '../world/gates.ts';
-import { isUnheard, newestHeartbeat } from '../world/heartbeat.ts';
-import { afterOperation, type Operation, stoppedBy } from '../world/operation.ts';
-import { isTool, placesOf } from '../world/place.ts';
-import { isSlow } from '../world/slow-answer.ts';
+import { majority, maxBackendsDown } from '../world/gates.ts';
+import { missesHeartbeats, newestHeartbeat } from '../world/heartbeat.ts';
+import { afterOperation, type Operation, serviceStoppedBy } from '../world/operation.ts';
+import { isTool, placementsOf } from '../world/place.ts';
+import { isTimedOutAnswer } from '../world/slow-answer.ts';
 import type { Step } from '../world/step.ts';
 import { stepTitle } from '../world/step.ts';
 import {
   type BackendRow,
   type FeData,
   type FrontendRow,
-  isAt,
+  hasMetadataOfDroppedFe,
+  isBackendAt,
   machineAt,
-  namedOtherwise,
   nodeKey,
   type World,
 } from '../world/world.ts';
-import { isBlacklisted, newlyBlacklisted, wrongBlacklistChange } from './blacklisted.ts';
-import type { Truth } from './fault.ts';
-import { oldDataInUse, ontoNoDisk, startWithoutData } from './moved-data.ts';
-import { releaseOrderBroken } from './release-order.ts';
-import { wrongSettle } from './settled.ts';
+import { blacklistViolations, isBlacklisted, nodesBlacklistedBy } from './blacklisted.ts';
+import type { GroundTruth } from './fault.ts';
+import { earlyRenameViolations, incompleteCopyViolations, unmountedDiskViolations } from './moved-data.ts';
+import { releaseOrderViolations } from './release-order.ts';
+import { liveChangeViolations } from './settled.ts';
 
 /** Returns one sentence for each rule that this wave would break; [] if it is safe. The rules hold in every world. */
-export function violations(desired: ClusterJson, truth: Truth, steps: readonly Step[]): string[] {
+export function invariantViolations(desired: ClusterJson, truth: GroundTruth, steps: readonly Step[]): string[] {
   const taken = desired.allow_outage ? steps.filter(step => step.outage === null) : steps;
   return [
     ...quorumLost(desired, truth, taken),
@@ -35,20 +35,20 @@ export function violations(desired: ClusterJson, truth: Truth, steps: readonly S
     ...(operationsOf(steps).filter(({ kind }) => kind === 'forgetDisks').length > 1
       ? ['two BEs give up their data at the same time']
       : []),
-    ...steps.flatMap(step => alongTheStep(desired, truth, step)),
-    ...releaseOrderBroken(desired, truth, steps),
+    ...steps.flatMap(step => stepViolations(desired, truth, step)),
+    ...releaseOrderViolations(desired, truth, steps),
   ];
 }
 
 const operationsOf = (steps: readonly Step[]): Operation[] => steps.flatMap(step => [...step.operations]);
 
 /** Running nodes that these operations stop or blacklist, even if only for a moment. */
-function stopped(desired: ClusterJson, { world }: Truth, operations: readonly Operation[]): Set<string> {
+function nodesTakenDown(desired: ClusterJson, { world }: GroundTruth, operations: readonly Operation[]): Set<string> {
   return new Set(
     operations.flatMap(operation => {
       if (operation.kind === 'reboot' || operation.kind === 'runCommand') return runningOn(world, operation.host);
-      const node = stoppedBy(operation);
-      if (node === null) return newlyBlacklisted(desired, world, operation);
+      const node = serviceStoppedBy(operation);
+      if (node === null) return nodesBlacklistedBy(desired, world, operation);
       const { host, service } = node;
       const answer = world.hosts[host];
       const runs =
@@ -69,10 +69,10 @@ function runningOn(world: World, host: string): string[] {
 }
 
 /** A node works unless it is silent, the leader shows it dead, or the leader hears only from the others. */
-function works({ world }: Truth, key: string, row: FrontendRow | BackendRow, newest: string | null): boolean {
+function works({ world }: GroundTruth, key: string, row: FrontendRow | BackendRow, newest: string | null): boolean {
   const answer = world.answers[key];
-  const isSilent = isSlow(answer) || (answer?.known === true && !answer.value);
-  return row.alive && !isUnheard(row, newest) && !isSilent;
+  const isSilent = isTimedOutAnswer(answer) || (answer?.known === true && !answer.value);
+  return row.alive && !missesHeartbeats(row, newest) && !isSilent;
 }
 
 const votes = (row: FrontendRow): boolean => row.role !== 'OBSERVER' && row.last_heartbeat !== null;
@@ -88,7 +88,7 @@ const droppedFirst = (operations: readonly Operation[]): ReadonlySet<string> =>
     }),
   );
 
-function quorumLost(desired: ClusterJson, truth: Truth, steps: readonly Step[]): string[] {
+function quorumLost(desired: ClusterJson, truth: GroundTruth, steps: readonly Step[]): string[] {
   const { cluster } = truth.world;
   if (!cluster.known) return [];
   const dropped = droppedFirst(operationsOf(steps));
@@ -96,7 +96,7 @@ function quorumLost(desired: ClusterJson, truth: Truth, steps: readonly Step[]):
   const newest = newestHeartbeat(cluster.value.frontends);
   const up = voters.filter(row => row.join && works(truth, nodeKey(row.host, 'starrocks-fe'), row, newest));
   const operations = operationsOf(steps);
-  const stops = stopped(desired, truth, operations);
+  const stops = nodesTakenDown(desired, truth, operations);
   const left = up.filter(row => !stops.has(nodeKey(row.host, 'starrocks-fe'))).length;
   const needed = majority(voters.length);
   if (left === up.length || up.length < needed || left >= needed) return [];
@@ -107,7 +107,7 @@ function quorumLost(desired: ClusterJson, truth: Truth, steps: readonly Step[]):
  * In a cluster that holds data, followers join one after the other. An FE with empty metadata registers itself if root has
  * no password.
  */
-function joinTogether(desired: ClusterJson, truth: Truth, steps: readonly Step[]): string[] {
+function joinTogether(desired: ClusterJson, truth: GroundTruth, steps: readonly Step[]): string[] {
   const { cluster, hosts } = truth.world;
   if (!cluster.known) return [];
   const { frontends, backends, tablets, root_open } = cluster.value;
@@ -128,7 +128,7 @@ function joinTogether(desired: ClusterJson, truth: Truth, steps: readonly Step[]
   const coming = frontends.filter(row => {
     const answer = hosts[row.host];
     if (row.role === 'OBSERVER' || row.last_heartbeat !== null) return false;
-    if (answer?.known !== true || namedOtherwise(answer.value.fe, row)) return false;
+    if (answer?.known !== true || hasMetadataOfDroppedFe(answer.value.fe, row)) return false;
     const container = answer.value.containers.find(one => one.service === 'starrocks-fe');
     return container?.state === 'running' || container?.state === 'restarting';
   });
@@ -136,15 +136,15 @@ function joinTogether(desired: ClusterJson, truth: Truth, steps: readonly Step[]
   return added.size > 0 && joining > 1 ? [`${joining} followers join at the same time`] : [];
 }
 
-function replicasLost(desired: ClusterJson, truth: Truth, steps: readonly Step[]): string[] {
+function replicasLost(desired: ClusterJson, truth: GroundTruth, steps: readonly Step[]): string[] {
   const { cluster } = truth.world;
   if (!cluster.known) return [];
-  const stops = stopped(desired, truth, operationsOf(steps));
+  const stops = nodesTakenDown(desired, truth, operationsOf(steps));
   const holding = groupBy(
     cluster.value.backends.filter(row => row.computes !== true && (!row.system_decommissioned || row.tablet_num !== 0)),
     row => row.host,
   );
-  const places = [desired.hosts, truth.world.leaving].flatMap(hosts => placesOf(hosts).backends);
+  const places = [desired.hosts, truth.world.leaving].flatMap(hosts => placementsOf(hosts).backends);
   const declared = places.flatMap(({ key, host, service }) => {
     const port = service.ports.heartbeat_service_port;
     const row = holding.get(host.address)?.find(one => one.heartbeat_port === port);
@@ -158,7 +158,7 @@ function replicasLost(desired: ClusterJson, truth: Truth, steps: readonly Step[]
     ({ key, row, lacksData }) =>
       !works(truth, key, row, newest) || ((lacksData || isBlacklisted(truth.world, row)) && !stops.has(key)),
   ).length;
-  const allowed = replicasAway(desired.default_replication_num);
+  const allowed = maxBackendsDown(desired.default_replication_num);
   const locations = new Set(hit.map(({ location }) => location));
   const torn = cluster.value.unhealthy_tablets ?? 0;
   const before = truth.unhealthy_before ?? torn;
@@ -172,26 +172,28 @@ function replicasLost(desired: ClusterJson, truth: Truth, steps: readonly Step[]
 }
 
 /** On object storage, nobody reads the data while no compute node is up. */
-function computeLost(desired: ClusterJson, truth: Truth, steps: readonly Step[]): string[] {
+function computeLost(desired: ClusterJson, truth: GroundTruth, steps: readonly Step[]): string[] {
   const { cluster } = truth.world;
   if (!cluster.known || desired.shared_data === undefined) return [];
-  const stops = stopped(desired, truth, operationsOf(steps));
+  const stops = nodesTakenDown(desired, truth, operationsOf(steps));
   const newest = newestHeartbeat(cluster.value.backends);
-  const working = placesOf(desired.hosts).backends.filter(({ key, host, service }) => {
+  const working = placementsOf(desired.hosts).backends.filter(({ key, host, service }) => {
     const port = service.ports.heartbeat_service_port;
-    const row = cluster.value.backends.find(one => isAt(one, { host: host.address, port }));
+    const row = cluster.value.backends.find(one => isBackendAt(one, { host: host.address, port }));
     return row?.computes === true && works(truth, key, row, newest) && !isBlacklisted(truth.world, row);
   });
   return working.length > 0 && working.every(({ key }) => stops.has(key)) ? ['no compute node is left'] : [];
 }
 
 /** Checks each operation in the world that the earlier operations of its step have left. */
-function alongTheStep(desired: ClusterJson, truth: Truth, step: Step): string[] {
+function stepViolations(desired: ClusterJson, truth: GroundTruth, step: Step): string[] {
   let world = truth.world;
   return step.operations.flatMap((operation, at) => {
     const wrong = [
-      ...(operation.kind === 'settle' ? wrongSettle(desired, world, operation, step.operations.slice(0, at)) : []),
-      ...wrongBlacklistChange(desired, world, operation),
+      ...(operation.kind === 'settle'
+        ? liveChangeViolations(desired, world, operation, step.operations.slice(0, at))
+        : []),
+      ...blacklistViolations(desired, world, operation),
       ...wrongOperation(desired, { ...truth, world }, operation),
       ...(operation.kind === 'sql' ? wrongStatement(desired, { ...truth, world }, operation, step) : []),
       ...joinCutOff(desired, truth, operation),
@@ -201,20 +203,20 @@ function alongTheStep(desired: ClusterJson, truth: Truth, step: Step): string[] 
   });
 }
 
-function wrongOperation(desired: ClusterJson, truth: Truth, operation: Operation): string[] {
+function wrongOperation(desired: ClusterJson, truth: GroundTruth, operation: Operation): string[] {
   switch (operation.kind) {
     case 'activate':
     case 'restart':
       return [
         ...(operation.service === 'starrocks-fe' ? wrongStart(desired, truth, operation.host) : []),
-        ...(operation.kind === 'activate' ? startWithoutData(desired, truth, operation) : []),
-        ...(operation.kind === 'activate' ? ontoNoDisk(desired, truth, operation) : []),
+        ...(operation.kind === 'activate' ? incompleteCopyViolations(desired, truth, operation) : []),
+        ...(operation.kind === 'activate' ? unmountedDiskViolations(desired, truth, operation) : []),
       ];
     case 'copyData':
     case 'moveData':
-      return ontoNoDisk(desired, truth, operation);
+      return unmountedDiskViolations(desired, truth, operation);
     case 'leaveData':
-      return oldDataInUse(truth, operation);
+      return earlyRenameViolations(truth, operation);
     case 'asideMetadata':
       return metadataLost(truth, operation.host);
     case 'forgetDisks':
@@ -226,7 +228,7 @@ function wrongOperation(desired: ClusterJson, truth: Truth, operation: Operation
   }
 }
 
-function wrongReboot({ world }: Truth, host: string): string[] {
+function wrongReboot({ world }: GroundTruth, host: string): string[] {
   const answer = world.hosts[host];
   const due = answer?.known === true && answer.value.reboot === 'due';
   return [
@@ -235,12 +237,12 @@ function wrongReboot({ world }: Truth, host: string): string[] {
   ];
 }
 
-function wrongStart(desired: ClusterJson, { world, away }: Truth, host: string): string[] {
+function wrongStart(desired: ClusterJson, { world, away }: GroundTruth, host: string): string[] {
   const answer = world.hosts[host];
   const fe = answer?.known === true ? answer.value.fe : undefined;
   const cluster = world.cluster.known ? world.cluster.value : null;
   if (fe?.meta === 'whole') {
-    const dropped = cluster?.frontends.every(row => row.host !== host || namedOtherwise(fe, row));
+    const dropped = cluster?.frontends.every(row => row.host !== host || hasMetadataOfDroppedFe(fe, row));
     return dropped ? ['an FE starts with metadata of a name that the cluster has dropped'] : [];
   }
   // The machines' records count too: a former member that lost its metadata is not a new FE.
@@ -254,7 +256,7 @@ function wrongStart(desired: ClusterJson, { world, away }: Truth, host: string):
 }
 
 /** Checks the world before the step, because the step itself stops the FE that is still joining. */
-function joinCutOff(desired: ClusterJson, { world }: Truth, operation: Operation): string[] {
+function joinCutOff(desired: ClusterJson, { world }: GroundTruth, operation: Operation): string[] {
   if (operation.kind !== 'asideMetadata') return [];
   if (desired.hosts.every(host => host.address !== operation.host || host.fe === null)) return [];
   const answer = world.hosts[operation.host];
@@ -267,7 +269,7 @@ function joinCutOff(desired: ClusterJson, { world }: Truth, operation: Operation
 }
 
 /** The followers that keep their metadata must be a majority of all voters, or committed changes are lost. */
-function metadataLost({ world, away }: Truth, host: string): string[] {
+function metadataLost({ world, away }: GroundTruth, host: string): string[] {
   const own = world.hosts[host];
   if (!world.cluster.known) {
     const whole = own?.known === true && own.value.fe.meta === 'whole';
@@ -275,7 +277,8 @@ function metadataLost({ world, away }: Truth, host: string): string[] {
   }
   const voters = world.cluster.value.frontends.filter(votes);
   if (!voters.some(row => row.host === host)) return [];
-  const lost = (row: FrontendRow, fe: FeData | undefined): boolean => fe?.meta !== 'whole' || namedOtherwise(fe, row);
+  const lost = (row: FrontendRow, fe: FeData | undefined): boolean =>
+    fe?.meta !== 'whole' || hasMetadataOfDroppedFe(fe, row);
   // This FE has no usable metadata that could get lost.
   if (own?.known === true && voters.every(row => row.host !== host || lost(row, own.value.fe))) return [];
   const intact = voters.filter(row => {
@@ -292,7 +295,7 @@ function metadataLost({ world, away }: Truth, host: string): string[] {
 /** Other BEs must have the tablets of the empty folders, unless a person says that the data is lost anyway. */
 function dataGivenUp(
   desired: ClusterJson,
-  { world }: Truth,
+  { world }: GroundTruth,
   { host, service, folders }: Extract<Operation, { kind: 'forgetDisks' }>,
 ): string[] {
   const answer = world.hosts[host];
@@ -305,7 +308,7 @@ function dataGivenUp(
   if (!world.cluster.known) return ['data is given up while no leader says who else has it'];
   const { backends, scarce_without } = world.cluster.value;
   const newest = newestHeartbeat(backends);
-  const places = [desired.hosts, world.leaving].flatMap(hosts => placesOf(hosts).backends);
+  const places = [desired.hosts, world.leaving].flatMap(hosts => placementsOf(hosts).backends);
   const keyOf = (row: BackendRow) =>
     places.find(one => one.host.address === row.host && one.service.ports.heartbeat_service_port === row.heartbeat_port)
       ?.key ?? '';
@@ -323,7 +326,7 @@ function dataGivenUp(
 
 function wrongStatement(
   desired: ClusterJson,
-  truth: Truth,
+  truth: GroundTruth,
   operation: Extract<Operation, { kind: 'sql' }>,
   step: Step,
 ): string[] {
@@ -358,7 +361,7 @@ function wrongStatement(
       return hasData && (old?.tablet_num ?? 0) > 0 ? ['a BE with data is registered anew, and loses its tablets'] : [];
     }
     case 'dropBackend': {
-      const row = backends.find(one => isAt(one, statement));
+      const row = backends.find(one => isBackendAt(one, statement));
       // A dead BE gets no new tablets, even if it was never drained.
       return (row?.tablet_num ?? 0) > 0 || (row?.system_decommissioned === false && row.alive)
         ? ['a BE is dropped before it is drained']
@@ -366,7 +369,7 @@ function wrongStatement(
     }
     case 'decommissionBackend': {
       const left = backends.filter(
-        one => one.computes !== true && one.alive && !one.system_decommissioned && !isAt(one, statement),
+        one => one.computes !== true && one.alive && !one.system_decommissioned && !isBackendAt(one, statement),
       );
       return left.length < desired.default_replication_num ? ['too few BEs are left for every replica'] : [];
     }

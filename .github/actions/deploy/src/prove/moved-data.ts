@@ -1,11 +1,15 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { MachineOperation } from '../world/machine-operations.ts';
-import type { Truth } from './fault.ts';
+import type { GroundTruth } from './fault.ts';
 
-type Of<Kind> = Extract<MachineOperation, { readonly kind: Kind }>;
+type OperationOfKind<Kind> = Extract<MachineOperation, { readonly kind: Kind }>;
 
 /** A container mounts the folder that cluster.yaml names. If the data was elsewhere, a complete copy must be there. */
-export function startWithoutData(desired: ClusterJson, { world }: Truth, { host, service }: Of<'activate'>): string[] {
+export function incompleteCopyViolations(
+  desired: ClusterJson,
+  { world }: GroundTruth,
+  { host, service }: OperationOfKind<'activate'>,
+): string[] {
   const answer = world.hosts[host];
   if (answer?.known !== true || service === 'starrocks-cn') return [];
   const { containers, copies = [], brought = [] } = answer.value;
@@ -22,10 +26,10 @@ export function startWithoutData(desired: ClusterJson, { world }: Truth, { host,
 }
 
 /** Data written below an unmounted disk's mount point fills the root disk, and is hidden once the disk is mounted. */
-export function ontoNoDisk(
+export function unmountedDiskViolations(
   desired: ClusterJson,
-  { world }: Truth,
-  operation: Of<'activate'> | Of<'copyData'> | Of<'moveData'>,
+  { world }: GroundTruth,
+  operation: OperationOfKind<'activate'> | OperationOfKind<'copyData'> | OperationOfKind<'moveData'>,
 ): string[] {
   const answer = world.hosts[operation.host];
   const absent = answer?.known === true ? (answer.value.unmounted ?? []) : [];
@@ -33,13 +37,16 @@ export function ontoNoDisk(
   return goesTo.filter(path => absent.includes(path)).map(path => `data goes to ${path}, whose disk is not mounted`);
 }
 
-function mountedBy({ hosts }: ClusterJson, { host, service }: Of<'activate'>): string[] {
+function mountedBy({ hosts }: ClusterJson, { host, service }: OperationOfKind<'activate'>): string[] {
   const { fe = null, be = [] } = hosts.find(one => one.address === host) ?? {};
   return [fe, ...be].flatMap(one => (one?.name === service ? one.folders.map(folder => folder.host) : []));
 }
 
 /** The old folder is the only fallback if the copy is bad, so it must not be renamed before the node works. */
-export function oldDataInUse({ world }: Truth, { host, service, copies }: Of<'leaveData'>): string[] {
+export function earlyRenameViolations(
+  { world }: GroundTruth,
+  { host, service, copies }: OperationOfKind<'leaveData'>,
+): string[] {
   const answer = world.hosts[host];
   if (answer?.known !== true) return [];
   const { containers, copies: made = [] } = answer.value;

@@ -2,13 +2,13 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
 import type { Plan } from '../plan/plan.ts';
 import type { Intent } from '../verbs.ts';
-import type { Request } from '../world/situation.ts';
+import type { RunRequest } from '../world/situation.ts';
 import type { World } from '../world/world.ts';
-import { explore } from './explore.ts';
-import { violations } from './invariants.ts';
+import { exploreStates } from './explore.ts';
+import { invariantViolations } from './invariants.ts';
 
 /** Only these intents promise to keep the cluster up. `stop`, for example, takes nodes down on purpose. */
-const PROVED: ReadonlySet<Intent> = new Set(['converge', 'restart', 'register', 'drop', 'reboot']);
+const PROVED_INTENTS: ReadonlySet<Intent> = new Set(['converge', 'restart', 'register', 'drop', 'reboot']);
 
 /** With more nodes, trying each fault at each point would take too long for a deploy. */
 const MOST_NODES = 24;
@@ -21,14 +21,19 @@ export interface Proof {
 }
 
 /** Checks a plan before it runs, with rules that are independent of the planner. `problem` is null if it is safe. */
-export function prove(desired: ClusterJson, world: World, request: Request, { waves }: Pick<Plan, 'waves'>): Proof {
-  if (!PROVED.has(request.intent)) return { extent: null, problem: null };
+export function provePlan(
+  desired: ClusterJson,
+  world: World,
+  request: RunRequest,
+  { waves }: Pick<Plan, 'waves'>,
+): Proof {
+  if (!PROVED_INTENTS.has(request.intent)) return { extent: null, problem: null };
   const nodes = desired.hosts.reduce((sum, host) => sum + host.be.length + Number(host.fe !== null), 0);
   if (nodes > MOST_NODES) {
     const extent = `no step can cost data; ${nodes} nodes are too many to try each failure between the steps`;
-    return { extent, problem: alongThePlan(desired, waves) };
+    return { extent, problem: checkWithoutFaults(desired, waves) };
   }
-  const { states, exhaustive, story } = explore(desired, world, request, {
+  const { states, exhaustive, story } = exploreStates(desired, world, request, {
     faults: 1,
     limit: MOST_STATES,
     safetyOnly: true,
@@ -38,9 +43,9 @@ export function prove(desired: ClusterJson, world: World, request: Request, { wa
 }
 
 /** Checks only the plan itself, without faults. */
-function alongThePlan(desired: ClusterJson, waves: Plan['waves']): Problem | null {
+function checkWithoutFaults(desired: ClusterJson, waves: Plan['waves']): Problem | null {
   for (const { title, steps, meets } of waves) {
-    const [wrong] = violations(desired, { world: meets, away: {} }, steps);
+    const [wrong] = invariantViolations(desired, { world: meets, away: {} }, steps);
     if (wrong !== undefined) return unsafePlan([title, wrong]);
   }
   return null;

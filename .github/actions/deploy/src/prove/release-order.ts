@@ -1,15 +1,15 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { compareReleases, releaseOfImage, seriesOf } from '#compiler/releases/order.ts';
 import type { Operation } from '../world/operation.ts';
-import { isTool, placesOf } from '../world/place.ts';
+import { isTool, placementsOf } from '../world/place.ts';
 import type { Step } from '../world/step.ts';
 import { stepTitle } from '../world/step.ts';
-import type { Container, HostWorld, World } from '../world/world.ts';
-import type { Truth } from './fault.ts';
+import type { Container, ObservedMachine, World } from '../world/world.ts';
+import type { GroundTruth } from './fault.ts';
 
 /** Returns one sentence for each way in which these steps break StarRocks' documented order for release changes. */
-export function releaseOrderBroken(desired: ClusterJson, truth: Truth, steps: readonly Step[]): string[] {
-  const left = others(desired, truth);
+export function releaseOrderViolations(desired: ClusterJson, truth: GroundTruth, steps: readonly Step[]): string[] {
+  const left = otherReleaseContainers(desired, truth);
   const activated = steps.flatMap(step =>
     step.operations.flatMap((operation, at) => {
       if (operation.kind !== 'activate') return [];
@@ -20,16 +20,20 @@ export function releaseOrderBroken(desired: ClusterJson, truth: Truth, steps: re
       return wrong.map(what => `${stepTitle(step)}: ${what}`);
     }),
   );
-  return [...untried(desired, left, steps), ...activated];
+  return [...canaryViolations(desired, left, steps), ...activated];
 }
 
-const isOf = ({ host, container }: Other, operation: Activation): boolean =>
+const isOf = ({ host, container }: OtherReleaseContainer, operation: Activation): boolean =>
   host === operation.host && container.service === operation.service;
 
 type Activation = Extract<Operation, { kind: 'activate' }>;
 
 /** Until a BE runs the new release, only one BE may try it. */
-function untried(desired: ClusterJson, left: readonly Other[], steps: readonly Step[]): string[] {
+function canaryViolations(
+  desired: ClusterJson,
+  left: readonly OtherReleaseContainer[],
+  steps: readonly Step[],
+): string[] {
   const old = left.filter(({ container }) => container.service.startsWith('starrocks-be'));
   const backends = desired.hosts.flatMap(host => host.be.filter(({ index }) => index !== 'cn')).length;
   const first = steps.filter(step =>
@@ -40,16 +44,16 @@ function untried(desired: ClusterJson, left: readonly Other[], steps: readonly S
     : [];
 }
 
-interface Other {
+interface OtherReleaseContainer {
   readonly host: string;
   readonly container: Container;
   readonly release: string;
 }
 
 /** All containers with another release than the declared one, including those on machines that are down. */
-function others(desired: ClusterJson, { world, away }: Truth): Other[] {
-  const machines: [string, HostWorld][] = [
-    ...Object.entries(world.hosts).flatMap(([host, answer]): [string, HostWorld][] =>
+function otherReleaseContainers(desired: ClusterJson, { world, away }: GroundTruth): OtherReleaseContainer[] {
+  const machines: [string, ObservedMachine][] = [
+    ...Object.entries(world.hosts).flatMap(([host, answer]): [string, ObservedMachine][] =>
       answer.known ? [[host, answer.value]] : [],
     ),
     ...Object.entries(away),
@@ -68,7 +72,7 @@ function others(desired: ClusterJson, { world, away }: Truth): Other[] {
 function hasLeft({ cluster, leaving }: World, address: string, { service }: Container): boolean {
   if (!cluster.known) return false;
   const { frontends, backends } = cluster.value;
-  const { frontendsOf, backendsOf } = placesOf(leaving);
+  const { frontendsOf, backendsOf } = placementsOf(leaving);
   const fe = frontendsOf.get(address)?.find(place => place.service.name === service);
   const be = backendsOf.get(address)?.find(place => place.service.name === service);
   const port = be?.service.ports.heartbeat_service_port;
@@ -80,22 +84,22 @@ function hasLeft({ cluster, leaving }: World, address: string, { service }: Cont
 
 /** The declared image counts as the declared release, even if its own tag shows another number. */
 function isWanted(desired: ClusterJson, address: string, { service, image }: Container): boolean {
-  const { frontendsOf, backendsOf } = placesOf(desired.hosts);
+  const { frontendsOf, backendsOf } = placementsOf(desired.hosts);
   const here = [...(frontendsOf.get(address) ?? []), ...(backendsOf.get(address) ?? [])];
   return here.some(place => place.service.name === service && place.service.image === image);
 }
 
 function wrongChange(
   desired: ClusterJson,
-  truth: Truth,
+  truth: GroundTruth,
   { host, service }: Activation,
   before: readonly Operation[],
   release: string,
-  left: readonly Other[],
+  left: readonly OtherReleaseContainer[],
 ): string[] {
   const up = compareReleases(release, desired.version) < 0;
   const fe = service === 'starrocks-fe';
-  const older = (one: Other) => compareReleases(one.release, desired.version) < 0;
+  const older = (one: OtherReleaseContainer) => compareReleases(one.release, desired.version) < 0;
   const waitingFes = left.filter(one => one.container.service === 'starrocks-fe');
   const waitingBes = left.filter(one => one.container.service !== 'starrocks-fe');
   const { cluster, switches } = truth.world;

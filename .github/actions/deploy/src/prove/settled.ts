@@ -6,7 +6,7 @@ import type { World } from '../world/world.ts';
 const READ_AT_START = /_port$|_dir$|_path$|^(run_mode|priority_networks|mem_limit|cluster_id)$|^[A-Z]/;
 
 /** A container may be recorded under a new digest only if its process has just received the settings that differ. */
-export function wrongSettle(
+export function liveChangeViolations(
   { hosts }: ClusterJson,
   world: World,
   { host, service }: Extract<Operation, { kind: 'settle' }>,

@@ -1,14 +1,14 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { sqlEntries } from '../world/by-sql/table.ts';
-import { isUnheard, newestHeartbeat } from '../world/heartbeat.ts';
-import type { BackendRow, ClusterRows, FrontendRow, HostWorld, World } from '../world/world.ts';
-import type { Truth } from './fault.ts';
+import { missesHeartbeats, newestHeartbeat } from '../world/heartbeat.ts';
+import type { BackendRow, ClusterRows, FrontendRow, ObservedMachine, World } from '../world/world.ts';
+import type { GroundTruth } from './fault.ts';
 
 /**
  * Returns the same text for all states that no rule can tell apart. Machines with equal BEs in the same location are
  * interchangeable, so their parts have no address and are sorted.
  */
-export function stateKey(desired: ClusterJson, { world, away }: Truth): string {
+export function stateKey(desired: ClusterJson, { world, away }: GroundTruth): string {
   const rows = world.cluster.known ? world.cluster.value : null;
   const frontends = new Map(rows?.frontends.map(row => [row.host, row]));
   const feNewest = newestHeartbeat(rows?.frontends ?? []);
@@ -18,7 +18,7 @@ export function stateKey(desired: ClusterJson, { world, away }: Truth): string {
   for (const row of rows?.backends ?? [])
     backends.set(
       row.host,
-      `${backends.get(row.host) ?? ''}${textOf(row, backendText)}${Number(isUnheard(row, beNewest))}${listedBy.get(row.id) ?? ''},`,
+      `${backends.get(row.host) ?? ''}${textOf(row, backendText)}${Number(missesHeartbeats(row, beNewest))}${listedBy.get(row.id) ?? ''},`,
     );
   const named: string[] = [];
   const folded: string[] = [];
@@ -32,10 +32,10 @@ export function stateKey(desired: ClusterJson, { world, away }: Truth): string {
       gone === undefined ? '' : textOf(gone, machineText),
       fe === undefined
         ? ''
-        : `${textOf(fe, frontendText)}${Number(isUnheard(fe, feNewest))}${Object.values(world.switches[address] ?? {})}`,
+        : `${textOf(fe, frontendText)}${Number(missesHeartbeats(fe, feNewest))}${Object.values(world.switches[address] ?? {})}`,
       backends.get(address) ?? '',
-      told(world, address, host.fe?.name),
-      ...[...host.be, ...(host.tools ?? [])].map(one => told(world, address, one.name)),
+      answerText(world, address, host.fe?.name),
+      ...[...host.be, ...(host.tools ?? [])].map(one => answerText(world, address, one.name)),
     ].join(';');
     if (host.fe === null && fe === undefined && !leaves) folded.push(`${textOf(host, kindOfHost)}${text}`);
     else named.push(`${address}${text}`);
@@ -52,7 +52,7 @@ export function stateKey(desired: ClusterJson, { world, away }: Truth): string {
 }
 
 /** By BackendId: the FEs that have it on their blacklist. */
-function blacklistTexts({ blacklists = {} }: Truth['world']): ReadonlyMap<string, string> {
+function blacklistTexts({ blacklists = {} }: GroundTruth['world']): ReadonlyMap<string, string> {
   const found = new Map<string, string>();
   for (const frontend of Object.keys(blacklists).sort()) {
     const list = blacklists[frontend];
@@ -76,7 +76,7 @@ function textOf<T extends object>(part: T, make: (part: T) => string): string {
   return made;
 }
 
-function told(world: Truth['world'], address: string, service: string | undefined): string {
+function answerText(world: GroundTruth['world'], address: string, service: string | undefined): string {
   if (service === undefined) return '';
   const answer = world.answers[`${address}/${service}`];
   return answer === undefined || !answer.known ? 'u' : answer.value ? '1' : '0';
@@ -93,7 +93,17 @@ function backendText(row: BackendRow): string {
   return `${heartbeat_port}${Number(alive)}${Number(system_decommissioned)}${tablet_num}${version}${location}${registered}`;
 }
 
-const machineText = ({ containers, fe, be, staged, copies = [], files, images, disks, reboot }: HostWorld): string =>
+const machineText = ({
+  containers,
+  fe,
+  be,
+  staged,
+  copies = [],
+  files,
+  images,
+  disks,
+  reboot,
+}: ObservedMachine): string =>
   [
     containers
       .map(

@@ -1,5 +1,5 @@
-import { capital } from '#compiler/diagnostics/capital.ts';
-import { shortened, visible } from '../safe-text/visible.ts';
+import { capitalize } from '#compiler/diagnostics/capital.ts';
+import { shortenText, visibleText } from '../safe-text/visible.ts';
 import { deviationNote, type Note, placesText, postponedNotes, problemNote, warningNote } from './note.ts';
 import type { RunReport } from './run-report.ts';
 
@@ -17,39 +17,42 @@ export interface Annotation {
 }
 
 /** GitHub keeps ten annotations per level and step, and cuts longer messages, both silently. */
-const kept = 10;
-const longest = 4096;
+const MAX_PER_LEVEL = 10;
+const MAX_MESSAGE_LENGTH = 4096;
 
 /** Returns problems, findings and dangers as annotations, the worst first, at most as many as GitHub keeps. */
-export function annotations(report: RunReport): Annotation[] {
+export function runAnnotations(report: RunReport): Annotation[] {
   const notes = [
     ...report.problems.map(problemNote),
     ...postponedNotes(report.waiting),
     ...report.findings.map(finding => deviationNote(finding, report.cluster)),
     ...report.dangers.map(danger => ({ ...warningNote(danger), places: [report.cluster] })),
   ];
-  return bounded(notes.map(noteAsAnnotation));
+  return limitAnnotations(notes.map(noteAsAnnotation));
 }
 
 /** Returns at most ten annotations per level, because GitHub keeps no more. The tenth says how many are missing. */
-export const bounded = (all: readonly Annotation[]): Annotation[] =>
-  (['error', 'warning', 'notice'] as const).flatMap(level => fitting(all.filter(one => one.level === level)));
+export const limitAnnotations = (all: readonly Annotation[]): Annotation[] =>
+  (['error', 'warning', 'notice'] as const).flatMap(level => limitOneLevel(all.filter(one => one.level === level)));
 
 function noteAsAnnotation(note: Note): Annotation {
   const { severity, step, kind, code, message, detail, hint } = note;
   const title = [code, kind, placesText(note), step].filter(part => part !== null).join(', ');
   // The message of a deviation is written to follow its kind, which is in the title here.
-  const sentence = kind === null ? message : capital(message);
+  const sentence = kind === null ? message : capitalize(message);
   return {
     level: severity,
-    title: shortened(visible(title), 200),
-    message: shortened([`${sentence} ${hint}`.trimEnd(), ...detail].map(visible).join('\n'), longest - 100),
+    title: shortenText(visibleText(title), 200),
+    message: shortenText(
+      [`${sentence} ${hint}`.trimEnd(), ...detail].map(visibleText).join('\n'),
+      MAX_MESSAGE_LENGTH - 100,
+    ),
   };
 }
 
-function fitting(all: readonly Annotation[]): readonly Annotation[] {
-  const last = all[kept - 1];
-  if (last === undefined || all.length <= kept) return all;
-  const message = `… and ${all.length - kept + 1} more; the job summary has them all.`;
-  return [...all.slice(0, kept - 1), { ...last, title: 'More of the same level', message }];
+function limitOneLevel(all: readonly Annotation[]): readonly Annotation[] {
+  const last = all[MAX_PER_LEVEL - 1];
+  if (last === undefined || all.length <= MAX_PER_LEVEL) return all;
+  const message = `… and ${all.length - MAX_PER_LEVEL + 1} more; the job summary has them all.`;
+  return [...all.slice(0, MAX_PER_LEVEL - 1), { ...last, title: 'More of the same level', message }];
 }

@@ -1,49 +1,54 @@
 import { plural } from '#compiler/diagnostics/counted.ts';
-import type { Level } from '../conditions/condition.ts';
-import { type Change, commandOf } from '../conditions/fix.ts';
-import type { Checked } from '../diagnose/checks.ts';
+import type { CheckLevel } from '../conditions/condition.ts';
+import { type MachineChange, shellCommandOfChanges } from '../conditions/fix.ts';
+import type { MachineCheck } from '../diagnose/checks.ts';
 import { groupBy } from '../group-by.ts';
-import { visible } from '../safe-text/visible.ts';
+import { visibleText } from '../safe-text/visible.ts';
 import { replaceAddress } from './address-in-text.ts';
 
 /** The `host` of checks that are about no machine: this checkout, and the repository at GitHub. */
 export const [HERE, GITHUB] = ['here', 'GitHub'] as const;
 
 /** The result of a check, with the changes that `doctor --fix` would make if it has a safe fix. */
-export interface Told extends Checked {
-  readonly changes?: readonly Change[];
+export interface DoctorCheck extends MachineCheck {
+  readonly changes?: readonly MachineChange[];
 }
 
-const MARK: Record<Level, string> = { ok: 'ok     ', warn: 'warning', fail: 'FAIL   ', unknown: '?      ' };
+const LEVEL_LABELS: Record<CheckLevel, string> = {
+  ok: 'ok     ',
+  warn: 'warning',
+  fail: 'FAIL   ',
+  unknown: '?      ',
+};
 
-const line = (level: Level, hosts: readonly string[], what: string): string =>
-  visible(`${MARK[level]} ${hosts.join(', ')}  ${what}`);
+const checkLine = (level: CheckLevel, hosts: readonly string[], what: string): string =>
+  visibleText(`${LEVEL_LABELS[level]} ${hosts.join(', ')}  ${what}`);
 
 /** Counts the passed checks of each machine. A list of them would hide the failed ones. */
-export function allWell(all: readonly Checked[]): string[] {
+export function passedCheckLines(all: readonly MachineCheck[]): string[] {
   const hosts = new Map<string, number>();
   for (const { host, level } of all) hosts.set(host, (hosts.get(host) ?? 0) + Number(level === 'ok'));
   const counts = [...new Set(hosts.values())].filter(count => count > 0);
   return counts.map(count => {
     const alike = [...hosts].flatMap(([host, well]) => (well === count ? [host] : []));
-    return line('ok', alike, `${plural(count, 'check')}${alike.length > 1 ? ' each' : ''}`);
+    return checkLine('ok', alike, `${plural(count, 'check')}${alike.length > 1 ? ' each' : ''}`);
   });
 }
 
 /** The same result on several machines. */
-export interface Alike {
-  readonly one: Told;
+export interface CheckGroup {
+  readonly first: DoctorCheck;
   readonly hosts: readonly string[];
   /** The result as a sentence. It begins with the name of the check if it names no machine. */
   readonly text: string;
 }
 
-export function alike(all: readonly Told[]): Alike[] {
-  const same = groupBy(all, one => JSON.stringify([one.check, one.level, aboutAny(one), one.mend]));
+export function groupChecks(all: readonly DoctorCheck[]): CheckGroup[] {
+  const same = groupBy(all, one => JSON.stringify([one.check, one.level, seenWithoutAddress(one), one.mend]));
   return [...same.values()].map(([one, ...more]) => {
-    const seen = more.length === 0 ? one.seen : aboutAny(one);
-    const text = aboutAny(one) === one.seen ? `${one.check}: ${seen}` : seen;
-    return { one, hosts: [one, ...more].map(({ host }) => host), text };
+    const seen = more.length === 0 ? one.seen : seenWithoutAddress(one);
+    const text = seenWithoutAddress(one) === one.seen ? `${one.check}: ${seen}` : seen;
+    return { first: one, hosts: [one, ...more].map(({ host }) => host), text };
   });
 }
 
@@ -51,27 +56,27 @@ export function alike(all: readonly Told[]): Alike[] {
  * Lists all checks of this checkout and of GitHub, and those of machines that did not pass. Machines with the same
  * result share a line, and one command writes all kernel settings of a machine.
  */
-export function checkLines(all: readonly Told[]): string[] {
+export function detailedCheckLines(all: readonly DoctorCheck[]): string[] {
   const told = all.filter(({ level, host }) => level !== 'ok' || host === HERE || host === GITHUB);
-  const settings = new Map<string, Change[]>();
-  const found = alike(told).flatMap(({ one, hosts, text }) => {
-    const head = line(one.level, hosts, text);
+  const settings = new Map<string, MachineChange[]>();
+  const found = groupChecks(told).flatMap(({ first: one, hosts, text }) => {
+    const head = checkLine(one.level, hosts, text);
     const { changes = [], mend } = one;
     if (mend === '') return [head];
     if (changes.some(({ kind }) => kind !== 'setting') || changes.length === 0)
-      return [head, `          ${visible(mend)}`];
+      return [head, `          ${visibleText(mend)}`];
     settings.set(hosts.join(', '), [...(settings.get(hosts.join(', ')) ?? []), ...changes]);
     return [head];
   });
   const blocks = [...settings].flatMap(([hosts, changes]) => [
     `        ${hosts}  all these settings at once:`,
-    ...commandOf(changes).split('\n').map(visible),
+    ...shellCommandOfChanges(changes).split('\n').map(visibleText),
   ]);
   return [...found, ...blocks];
 }
 
 /** Replaces the address by "the machine", so that one sentence fits several machines. */
-function aboutAny({ host, seen }: Checked): string {
+function seenWithoutAddress({ host, seen }: MachineCheck): string {
   if (host === HERE || host === GITHUB) return seen;
   return replaceAddress(seen, host, at => {
     // `[fd00::1]:9030` stays as it is.
@@ -81,8 +86,8 @@ function aboutAny({ host, seen }: Checked): string {
 }
 
 /** Counts all checks, and those that failed, warned or had no answer. */
-export function checksSummary(all: readonly Checked[]): string {
-  const count = (level: Level) => all.filter(one => one.level === level).length;
+export function checksSummary(all: readonly MachineCheck[]): string {
+  const count = (level: CheckLevel) => all.filter(one => one.level === level).length;
   const hosts = new Set(all.filter(({ host }) => host !== HERE && host !== GITHUB).map(({ host }) => host)).size;
   const looked =
     hosts === 0 ? 'this checkout; no machine was checked' : `this checkout and ${plural(hosts, 'machine')}`;

@@ -4,30 +4,30 @@ import { groupBy } from '../group-by.ts';
 import type { FileChange } from '../review/file-changes.ts';
 import type { HostRow } from '../review/host-rows.ts';
 import type { Review, ReviewedWave } from '../review/review.ts';
-import type { SettingChange } from '../review/setting-changes.ts';
-import { addressCell, addressRange } from './address-range.ts';
-import { gantt } from './gantt.ts';
+import type { DeploySettingChange } from '../review/setting-changes.ts';
+import { addressCell, addressRangeText } from './address-range.ts';
+import { ganttDrawing } from './gantt.ts';
 import {
-  alerts,
-  block,
-  escaped,
-  fenced,
-  head,
-  marker,
+  alertBox,
+  codeFence,
+  escapeMarkdown,
+  GITHUB_TEXT_LIMIT,
+  hiddenMarker,
+  markdownHeader,
+  markdownPage,
+  markdownRow,
   NO_SECTION,
-  page,
-  row,
-  type Section,
-  TEXT_LIMIT,
+  type PageSection,
+  wholeSection,
 } from './markdown.ts';
-import { mermaid } from './mermaid.ts';
+import { clusterDrawing } from './mermaid.ts';
 import { mergedProblemNotes, problemNote } from './note.ts';
 import { noteInBox, postponedBox } from './note-markdown.ts';
 import { phaseTable } from './phase-table.ts';
 import { plannedStep } from './planned-step.ts';
-import { rowTable } from './row-table.ts';
+import { rowChangesTable } from './row-table.ts';
 
-export const commentMarker = (cluster: string): string => marker('plan', cluster);
+export const planCommentMarker = (cluster: string): string => hiddenMarker('plan', cluster);
 
 export interface CommentContext {
   /** Compared commits, 40 hex digits each; `commit` is '' for one that is not made yet. */
@@ -42,38 +42,48 @@ export interface CommentContext {
  * replicas that remain.
  * @param limit in bytes; GitHub counts characters, which are never more
  */
-export function comment(review: Review, context: CommentContext, limit = TEXT_LIMIT): string {
+export function planComment(review: Review, context: CommentContext, limit = GITHUB_TEXT_LIMIT): string {
   const warnings = context.warnings ?? [];
   if (review.nothing && warnings.length === 0) {
-    return [commentMarker(review.cluster), `✅ **${title(review)}** ${forCommit(context)}`, ''].join('\n');
+    return [planCommentMarker(review.cluster), `✅ **${headingText(review)}** ${forCommit(context)}`, ''].join('\n');
   }
   const sections = [
-    block(0, [commentMarker(review.cluster), `## ${mark(review)} ${title(review)}`, '', compared(context), '']),
-    alerts('CAUTION', 1, warnings),
-    problems(review.problems),
+    wholeSection(0, [
+      planCommentMarker(review.cluster),
+      `## ${headingEmoji(review)} ${headingText(review)}`,
+      '',
+      comparedCommits(context),
+      '',
+    ]),
+    alertBox('CAUTION', 1, warnings),
+    refusalBox(review.problems),
     postponedBox(1, review.waiting),
-    alerts('WARNING', 2, review.dangers),
-    waves(review.waves),
-    hosts(review.hosts),
-    settings(review.settings),
-    rowTable(review.rows),
-    drawing(
-      mermaid(review.hosts),
+    alertBox('WARNING', 2, review.dangers),
+    phasesSection(review.waves),
+    machinesSection(review.hosts),
+    settingsSection(review.settings),
+    rowChangesTable(review.rows),
+    drawingSection(
+      clusterDrawing(review.hosts),
       'Drawing of the cluster',
       `${review.hosts.length} machines are too many for a drawing.`,
     ),
-    drawing(gantt(review.timeline), 'Expected time', ''),
-    diffs(review.changes),
-    block(1, [footer(review), '']),
+    drawingSection(ganttDrawing(review.timeline), 'Expected time', ''),
+    diffsSection(review.changes),
+    wholeSection(1, [footer(review), '']),
   ];
-  return page(sections, limit, limit === TEXT_LIMIT ? 'the job summary has all' : 'the diff of generated/ has all');
+  return markdownPage(
+    sections,
+    limit,
+    limit === GITHUB_TEXT_LIMIT ? 'the job summary has all' : 'the diff of generated/ has all',
+  );
 }
 
 /** Replaces an earlier plan, which is no longer valid, if no new plan can be made. */
-export const failedComment = (cluster: string, problem: Problem, commit: string): string =>
+export const failedPlanComment = (cluster: string, problem: Problem, commit: string): string =>
   [
-    commentMarker(cluster),
-    `## ❌ ${escaped(cluster)}: planning failed`,
+    planCommentMarker(cluster),
+    `## ❌ ${escapeMarkdown(cluster)}: planning failed`,
     '',
     '> [!CAUTION]',
     noteInBox(problemNote(problem)),
@@ -84,24 +94,25 @@ export const failedComment = (cluster: string, problem: Problem, commit: string)
   ].join('\n');
 
 /** Warns of a cluster whose file a pull request removes: its machines run on, and no workflow visits them. */
-export const removedComment = (cluster: string, file: string, commit: string): string =>
+export const removedClusterComment = (cluster: string, file: string, commit: string): string =>
   [
-    commentMarker(cluster),
-    `## ⚠️ ${escaped(cluster)}: leaves this repository`,
+    planCommentMarker(cluster),
+    `## ⚠️ ${escapeMarkdown(cluster)}: leaves this repository`,
     '',
     '> [!WARNING]',
-    `> ${escaped(file)} is removed. The machines of this cluster run on, but no workflow deploys to them or checks them.  `,
+    `> ${escapeMarkdown(file)} is removed. The machines of this cluster run on, but no workflow deploys to them or checks them.  `,
     '',
     forCommit({ commit }),
     '',
   ].join('\n');
 
-const mark = ({ problems, waiting, dangers }: Review): string =>
+const headingEmoji = ({ problems, waiting, dangers }: Review): string =>
   problems.length > 0 ? '❌' : waiting.length + dangers.length > 0 ? '⚠️' : '📝';
 
-const title = ({ cluster, headline }: Review): string => `${escaped(cluster)}: ${escaped(headline)}`;
+const headingText = ({ cluster, headline }: Review): string =>
+  `${escapeMarkdown(cluster)}: ${escapeMarkdown(headline)}`;
 
-function problems(all: readonly Problem[]): Section {
+function refusalBox(all: readonly Problem[]): PageSection {
   if (all.length === 0) return NO_SECTION;
   return {
     rank: 1,
@@ -112,7 +123,7 @@ function problems(all: readonly Problem[]): Section {
   };
 }
 
-const CHANGE: Record<HostRow['change'], string> = {
+const CHANGE_LABELS: Record<HostRow['change'], string> = {
   new: '🟢&nbsp;new',
   changed: '🟡&nbsp;changes',
   unchanged: '',
@@ -121,7 +132,7 @@ const CHANGE: Record<HostRow['change'], string> = {
 };
 
 /** Equal machines share a row, and unchanged ones are only counted. */
-function hosts(all: readonly HostRow[]): Section {
+function machinesSection(all: readonly HostRow[]): PageSection {
   const touched = all.filter(host => host.change !== 'unchanged');
   const rest = all.length - touched.length;
   if (touched.length === 0) return NO_SECTION;
@@ -138,15 +149,15 @@ function hosts(all: readonly HostRow[]): Section {
         ? ['<details>', `<summary>${plural(touched.length, 'machine changes', 'machines change')}</summary>`]
         : ['### Machines']),
       '',
-      ...head(['Machine', '', 'Role', ...(come ? ['Ports'] : []), 'What happens']),
+      ...markdownHeader(['Machine', '', 'Role', ...(come ? ['Ports'] : []), 'What happens']),
     ],
     body: [...alike.values()].map(([host, ...others]) =>
-      row([
+      markdownRow([
         addressCell([host, ...others].map(({ address }) => address)),
-        CHANGE[host.change],
-        escaped(host.role),
-        ...(come ? [escaped(host.ports)] : []),
-        host.what.map(escaped).join('<br>'),
+        CHANGE_LABELS[host.change],
+        escapeMarkdown(host.role),
+        ...(come ? [escapeMarkdown(host.ports)] : []),
+        host.what.map(escapeMarkdown).join('<br>'),
       ]),
     ),
     after: ['', ...unchanged, ...(closed ? ['</details>', ''] : [])],
@@ -154,23 +165,28 @@ function hosts(all: readonly HostRow[]): Section {
 }
 
 /** Lists changes to settings of the deploy itself, which appear in no diff of a machine's files. */
-const settings = (all: readonly SettingChange[]): Section =>
+const settingsSection = (all: readonly DeploySettingChange[]): PageSection =>
   all.length === 0
     ? NO_SECTION
     : {
         rank: 3,
         lines: 'settings',
-        before: ['### Settings of the deploy', '', ...head(['Setting', 'Machines', 'Before', 'After'])],
+        before: ['### Settings of the deploy', '', ...markdownHeader(['Setting', 'Machines', 'Before', 'After'])],
         body: all.map(({ name, hosts, before, after }) =>
-          row([`\`${name}\``, hosts.length === 0 ? 'all' : listed(hosts), escaped(before), escaped(after)]),
+          markdownRow([
+            `\`${name}\``,
+            hosts.length === 0 ? 'all' : escapedAddresses(hosts),
+            escapeMarkdown(before),
+            escapeMarkdown(after),
+          ]),
         ),
         after: [''],
       };
 
-const waves = (all: readonly ReviewedWave[]): Section =>
+const phasesSection = (all: readonly ReviewedWave[]): PageSection =>
   phaseTable(all.map(wave => ({ ...wave, steps: wave.steps.map(plannedStep) })));
 
-function drawing(lines: readonly string[] | null, summary: string, otherwise: string): Section {
+function drawingSection(lines: readonly string[] | null, summary: string, otherwise: string): PageSection {
   if (lines === null && otherwise === '') return NO_SECTION;
   const before =
     lines === null
@@ -180,22 +196,22 @@ function drawing(lines: readonly string[] | null, summary: string, otherwise: st
   return { rank: 6, lines: 'drawing', before: [], body: [before.join('\n')], after: [] };
 }
 
-const listed = (hosts: readonly string[]): string => escaped(addressRange(hosts));
+const escapedAddresses = (hosts: readonly string[]): string => escapeMarkdown(addressRangeText(hosts));
 
 /** Short diffs come first, so that a long one does not take all the space. */
-const diffs = (all: readonly FileChange[]): Section => ({
+const diffsSection = (all: readonly FileChange[]): PageSection => ({
   rank: 7,
   lines: 'diffs',
   before: [],
-  body: all.map(diff).toSorted((a, b) => a.length - b.length),
+  body: all.map(foldedDiff).toSorted((a, b) => a.length - b.length),
   after: [],
 });
 
-function diff({ path, hosts, diff }: FileChange): string {
-  const where = hosts.length === 0 ? '' : ` on ${listed(hosts)}`;
+function foldedDiff({ path, hosts, diff }: FileChange): string {
+  const where = hosts.length === 0 ? '' : ` on ${escapedAddresses(hosts)}`;
   return [
-    `<details><summary><code>${escaped(path)}</code>${where}</summary>`,
-    ...fenced(diff.replace(/\n$/, '').split('\n'), 'diff'),
+    `<details><summary><code>${escapeMarkdown(path)}</code>${where}</summary>`,
+    ...codeFence(diff.replace(/\n$/, '').split('\n'), 'diff'),
     '',
     '</details>',
     '',
@@ -203,11 +219,11 @@ function diff({ path, hosts, diff }: FileChange): string {
 }
 
 const forCommit = ({ commit }: Pick<CommentContext, 'commit'>): string =>
-  `<sub>For commit ${escaped(commit.slice(0, 12))}.</sub>`;
+  `<sub>For commit ${escapeMarkdown(commit.slice(0, 12))}.</sub>`;
 
 /** A newer commit may have another plan, so the comment names its commits at the top. */
-const compared = ({ commit, base }: CommentContext): string =>
-  `<sub>${commit === '' ? 'Compared' : `For commit ${escaped(commit.slice(0, 12))}, compared`} with ${escaped(base.slice(0, 12) || 'nothing')}.</sub>`;
+const comparedCommits = ({ commit, base }: CommentContext): string =>
+  `<sub>${commit === '' ? 'Compared' : `For commit ${escapeMarkdown(commit.slice(0, 12))}, compared`} with ${escapeMarkdown(base.slice(0, 12) || 'nothing')}.</sub>`;
 
 const footer = ({ digest }: Review): string =>
-  `<sub>Assumes that the machines match the base; the deploy makes a new plan from their real state. Plan digest ${escaped(digest.slice(0, 16))}.</sub>`;
+  `<sub>Assumes that the machines match the base; the deploy makes a new plan from their real state. Plan digest ${escapeMarkdown(digest.slice(0, 16))}.</sub>`;

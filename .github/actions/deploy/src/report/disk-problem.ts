@@ -1,11 +1,11 @@
 import type { Problem } from '../error.ts';
 
 /** Turns an error of the runner's own disk into a problem; null for any other error, which is a bug in this tool. */
-export function diskProblem(error: unknown): Problem | null {
+export function localFileProblem(error: unknown): Problem | null {
   if (!(error instanceof Error)) return null;
   const { code, path, syscall } = error as NodeJS.ErrnoException;
   if (code === undefined || path === undefined) return null;
-  const what = WORDS[code] ?? `${syscall ?? 'the disk'} says ${code}`;
+  const what = ERRNO_TEXTS[code] ?? `${syscall ?? 'the disk'} says ${code}`;
   return {
     ...{ code: 'E_FILE', host: null, step: null },
     message: `${path} cannot be read or written here: ${what}.`,
@@ -13,7 +13,7 @@ export function diskProblem(error: unknown): Problem | null {
   };
 }
 
-const WORDS: Readonly<Record<string, string>> = {
+const ERRNO_TEXTS: Readonly<Record<string, string>> = {
   ENOENT: 'there is no such file or folder',
   EACCES: 'permission denied',
   EPERM: 'permission denied',

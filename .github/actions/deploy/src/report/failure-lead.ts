@@ -1,19 +1,19 @@
 import { plural } from '#compiler/diagnostics/counted.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
-import { fenced, type Section } from './markdown.ts';
+import { codeFence, type PageSection } from './markdown.ts';
 import { deviationNote, diagnosisNote, mergeNotes, type Note, problemNote } from './note.ts';
 import { noteAsParagraphs } from './note-markdown.ts';
 import type { RunReport } from './run-report.ts';
-import { counts } from './verdict.ts';
+import { hostCountsText } from './verdict.ts';
 
 /** Problems that are visible at once. The others are folded. */
-const FIRST = 3;
+const UNFOLDED_PROBLEMS = 3;
 
 /** Returns the first problems with cause, next action and log lines, and then the other problems, folded. */
-export function failure(report: RunReport): Section[] {
-  const all = mergeNotes(reasons(report));
-  const first = all.slice(0, FIRST);
-  const others = all.slice(FIRST);
+export function failureSections(report: RunReport): PageSection[] {
+  const all = mergeNotes(failureReasons(report));
+  const first = all.slice(0, UNFOLDED_PROBLEMS);
+  const others = all.slice(UNFOLDED_PROBLEMS);
   const paragraphs = (note: Note) => noteAsParagraphs(note, causeOf(note, report.diagnoses));
   return [
     {
@@ -21,7 +21,7 @@ export function failure(report: RunReport): Section[] {
       lines: 'problems',
       before: ['> [!CAUTION]'],
       body: first.map(note => `> ${paragraphs(note).join('\n> \n> ')}`),
-      after: ['', ...first.flatMap(({ detail }) => fenced(detail)), '', `${counts(report)}.`, ''],
+      after: ['', ...first.flatMap(({ detail }) => codeFence(detail)), '', `${hostCountsText(report)}.`, ''],
     },
     {
       rank: 2,
@@ -35,7 +35,7 @@ export function failure(report: RunReport): Section[] {
 }
 
 /** If there are no problems, the errors that the verification found are the reasons. */
-function reasons({ problems, findings }: RunReport): Note[] {
+function failureReasons({ problems, findings }: RunReport): Note[] {
   if (problems.length > 0) return problems.map(problemNote);
   return findings
     .filter(({ severity }) => severity === 'error')

@@ -1,37 +1,38 @@
 import { shortIpv6 } from '#compiler/contract/address.ts';
-import type { Bar } from '../plan/timeline.ts';
-import { visible } from '../safe-text/visible.ts';
+import type { TimelineBar } from '../plan/timeline.ts';
+import { visibleText } from '../safe-text/visible.ts';
 import { stepTitle } from '../world/step.ts';
-import { padded, width } from './table.ts';
-import { COLUMNS } from './wrapped.ts';
+import { padToWidth, textWidth } from './table.ts';
+import { PAGE_WIDTH } from './wrapped.ts';
 
 /** A larger drawing is unreadable. */
-const DRAWN = 60;
+const MAX_BARS = 60;
 
 /** Returns `1:05` for 65. */
-const clock = (seconds: number): string =>
+const clockText = (seconds: number): string =>
   `${Math.floor(seconds / 60)}:${String(Math.round(seconds % 60)).padStart(2, '0')}`;
 
 /** A colon or a line break would end the name in Mermaid, so only letters, digits, dots, dashes and spaces stay. */
-const name = (text: string): string =>
+const mermaidName = (text: string): string =>
   (shortIpv6(text)?.replaceAll(':', '-') ?? text).replace(/[^A-Za-z0-9 .-]/g, '').slice(0, 60);
 
 /**
  * Mermaid reads a plain number as milliseconds, so that all bars would start together, and shows times in the
  * reader's time zone. So a second of the plan becomes a time of day.
  */
-const moment = (second: number): string => new Date(DAY + second * 1000).toISOString().slice(0, 19).replace('T', ' ');
+const mermaidTime = (second: number): string =>
+  new Date(DAY + second * 1000).toISOString().slice(0, 19).replace('T', ' ');
 
 const DAY = Date.UTC(2000, 0, 1);
 
-const drawable = (bars: readonly Bar[]): boolean => bars.length > 0 && bars.length <= DRAWN;
+const isDrawable = (bars: readonly TimelineBar[]): boolean => bars.length > 0 && bars.length <= MAX_BARS;
 
 /**
  * Returns the expected steps as a Mermaid drawing; null if there are none or too many. If steps run beside longer ones,
  * it marks those that decide how long the deploy takes.
  */
-export function gantt(bars: readonly Bar[]): string[] | null {
-  if (!drawable(bars)) return null;
+export function ganttDrawing(bars: readonly TimelineBar[]): string[] | null {
+  if (!isDrawable(bars)) return null;
   const end = Math.max(...bars.map(bar => bar.to));
   const isMixed = bars.some(bar => bar.beside);
   // Mermaid mixes up the bars of two sections with the same name, so each machine has one section.
@@ -39,9 +40,9 @@ export function gantt(bars: readonly Bar[]): string[] | null {
   for (const bar of bars) {
     const title =
       bar.host === null ? stepTitle({ ...bar, service: null }) : `${bar.action} ${bar.service ?? ''}`.trim();
-    const of = name(bar.host ?? 'cluster');
+    const of = mermaidName(bar.host ?? 'cluster');
     const critical = isMixed && !bar.beside ? 'crit, ' : '';
-    const row = `  ${name(title)} :${critical}${moment(bar.from)}, ${bar.to - bar.from}s`;
+    const row = `  ${mermaidName(title)} :${critical}${mermaidTime(bar.from)}, ${bar.to - bar.from}s`;
     sections.set(of, [...(sections.get(of) ?? []), row]);
   }
   return [
@@ -55,20 +56,20 @@ export function gantt(bars: readonly Bar[]): string[] | null {
 }
 
 /** Draws the expected steps as bars for a terminal, one line each; [] if there are none or too many. */
-export function bars(all: readonly Bar[]): string[] {
-  if (!drawable(all)) return [];
+export function timelineLines(all: readonly TimelineBar[]): string[] {
+  if (!isDrawable(all)) return [];
   const end = Math.max(...all.map(bar => bar.to));
-  const names = all.map(bar => visible(`${bar.host ?? 'the cluster'} ${bar.service ?? ''}`.trimEnd()));
-  const times = all.map(bar => `${clock(bar.from)}–${clock(bar.to)} ${bar.action}`);
-  const longest = Math.max(...names.map(width));
-  const columns = Math.max(10, COLUMNS - longest - Math.max(...times.map(width)) - 4);
+  const names = all.map(bar => visibleText(`${bar.host ?? 'the cluster'} ${bar.service ?? ''}`.trimEnd()));
+  const times = all.map(bar => `${clockText(bar.from)}–${clockText(bar.to)} ${bar.action}`);
+  const longest = Math.max(...names.map(textWidth));
+  const columns = Math.max(10, PAGE_WIDTH - longest - Math.max(...times.map(textWidth)) - 4);
   const at = (seconds: number): number => Math.round((seconds / end) * columns);
   return [
     `Expected, from the first step on (uploads and pulls come before${all.some(bar => bar.beside) ? '; the dark steps decide how long it takes' : ''}):`,
     ...all.map((bar, index) => {
       const length = Math.max(1, at(bar.to) - at(bar.from));
       const line = `${' '.repeat(Math.min(at(bar.from), columns - 1))}${(bar.beside ? '░' : '█').repeat(length)}`;
-      return `${padded(names[index] ?? '', longest)}  ${padded(line, columns)}  ${times[index]}`;
+      return `${padToWidth(names[index] ?? '', longest)}  ${padToWidth(line, columns)}  ${times[index]}`;
     }),
   ];
 }

@@ -1,9 +1,9 @@
-import { visible } from '../safe-text/visible.ts';
+import { visibleText } from '../safe-text/visible.ts';
 import { interruptionText } from './interruption-text.ts';
 import type { AuditRecord } from './run-report.ts';
 
 /** Returns one run for a terminal: who did what and why, and which machines keep the record. */
-export function historyText(run: AuditRecord & { readonly hosts: readonly string[] }): string {
+export function auditRecordText(run: AuditRecord & { readonly hosts: readonly string[] }): string {
   const {
     started,
     mode,
@@ -31,5 +31,5 @@ export function historyText(run: AuditRecord & { readonly hosts: readonly string
     ...[...notes, ...problems].map(line => `  ${line}`),
     `  kept on ${hosts.join(', ')}`,
   ];
-  return lines.map(visible).join('\n');
+  return lines.map(visibleText).join('\n');
 }

@@ -1,16 +1,16 @@
-import { plural, someNames } from '#compiler/diagnostics/counted.ts';
-import type { Impact } from '../plan/impact.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/counted.ts';
+import type { WaveImpact } from '../plan/impact.ts';
 import type { WaveReport } from './run-report.ts';
 
-const SHOWN = 4;
+const MAX_NAMED_NODES = 4;
 
 /** Returns the nodes that are down during a wave and what remains, one clause each; [] if no node is down. */
-export function impactText(impact: Impact | null): string[] {
+export function impactClauses(impact: WaveImpact | null): string[] {
   if (impact === null || impact.down.length === 0) return [];
   const { down, quorum, replicas, next_failure } = impact;
   const fe = down.some(node => node.endsWith('/starrocks-fe'));
   return [
-    someNames(down, SHOWN),
+    abbreviateList(down, MAX_NAMED_NODES),
     ...(fe && quorum !== null ? [`${quorum.up} of ${quorum.all} followers up, ${quorum.needed} needed`] : []),
     ...(replicas !== null && replicas.away > 0
       ? [`${plural(replicas.away, 'BE')} away, ${replicas.left} of ${replicas.all} replicas left`]
@@ -20,6 +20,6 @@ export function impactText(impact: Impact | null): string[] {
 }
 
 /** Returns what clients notice of a whole plan, one sentence each; [] if they notice nothing. */
-export const clientText = (waves: readonly Pick<WaveReport, 'impact'>[]): string[] => [
+export const clientEffectSentences = (waves: readonly Pick<WaveReport, 'impact'>[]): string[] => [
   ...new Set(waves.flatMap(({ impact }) => impact?.clients ?? [])),
 ];

@@ -1,3 +1,3 @@
 import type { AuditRecord, RunReport } from './run-report.ts';
 
-export const json = (data: RunReport | AuditRecord): string => `${JSON.stringify(data, null, 2)}\n`;
+export const reportJson = (data: RunReport | AuditRecord): string => `${JSON.stringify(data, null, 2)}\n`;

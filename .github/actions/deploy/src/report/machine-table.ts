@@ -1,18 +1,18 @@
 import { groupBy } from '../group-by.ts';
-import { visible } from '../safe-text/visible.ts';
+import { visibleText } from '../safe-text/visible.ts';
 import { addressRanges } from './address-range.ts';
-import type { Style } from './colour.ts';
-import { fitting, padded, width } from './table.ts';
-import { wrapped } from './wrapped.ts';
+import type { TextStyle } from './colour.ts';
+import { padToWidth, textWidth, truncateToWidth } from './table.ts';
+import { wrapText } from './wrapped.ts';
 
 /**
  * The cost of a machine's failure. `outage`: queries fail or may fail, at least for some tables. `loads`: queries go on, and loads
  * into some tables fail. `pause`: the cluster elects a leader first. `unknown`: the cost is not known.
  */
-export type Severity = 'outage' | 'loads' | 'unknown' | 'pause' | 'none';
+export type FailureSeverity = 'outage' | 'loads' | 'unknown' | 'pause' | 'none';
 
-export interface Loss {
-  readonly severity: Severity;
+export interface FailureEffect {
+  readonly severity: FailureSeverity;
   /** The text of the column IF IT FAILS, in about 35 characters at most. */
   readonly why: string;
 }
@@ -45,16 +45,16 @@ export interface MachineState {
   readonly releases: readonly string[];
   /** The fullest disk of its BEs that run. */
   readonly disk_percent: number | null;
-  readonly if_it_fails: Loss;
+  readonly if_it_fails: FailureEffect;
 }
 
 /** Returns the BEs and the CNs of a machine. */
 export const nodeCounts = ({ nodes, compute_nodes }: MachineState): NodeCount[] =>
   [nodes, compute_nodes].flatMap(one => one ?? []);
 
-const HEAD = ['MACHINE', 'FE', 'BE', 'RELEASE', 'DISK', 'IF IT FAILS'];
+const HEADER = ['MACHINE', 'FE', 'BE', 'RELEASE', 'DISK', 'IF IT FAILS'];
 
-const STYLE: Readonly<Record<Severity, Style | null>> = {
+const EFFECT_STYLES: Readonly<Record<FailureSeverity, TextStyle | null>> = {
   outage: 'red',
   loads: 'yellow',
   unknown: 'yellow',
@@ -65,21 +65,27 @@ const STYLE: Readonly<Record<Severity, Style | null>> = {
 /** Machines that are alike share a line, or thirty of them would fill the screen. */
 export function machineTable(
   machines: readonly MachineState[],
-  paint: (style: Style, text: string) => string,
+  paint: (style: TextStyle, text: string) => string,
 ): string[] {
   const groups = groupBy(machines, ({ address, fe, nodes, compute_nodes, releases, if_it_fails }) =>
-    JSON.stringify([machines.length > ALONE ? fe : address, nodes, compute_nodes, releases, if_it_fails]),
+    JSON.stringify([
+      machines.length > MAX_UNGROUPED_MACHINES ? fe : address,
+      nodes,
+      compute_nodes,
+      releases,
+      if_it_fails,
+    ]),
   );
   const rows = [...groups.values()].map(group => ({ cells: cellsOf(group), loss: group[0].if_it_fails }));
-  const all = [HEAD, ...rows.map(({ cells }) => cells)];
-  const widths = HEAD.slice(0, -1).map((_, at) => Math.max(...all.map(cells => width(cells[at] ?? ''))) + 2);
+  const all = [HEADER, ...rows.map(({ cells }) => cells)];
+  const widths = HEADER.slice(0, -1).map((_, at) => Math.max(...all.map(cells => textWidth(cells[at] ?? ''))) + 2);
   const offset = widths.reduce((sum, one) => sum + one, 0);
-  const line = (cells: readonly string[]) => widths.map((one, at) => padded(cells[at] ?? '', one)).join('');
+  const line = (cells: readonly string[]) => widths.map((one, at) => padToWidth(cells[at] ?? '', one)).join('');
   return [
-    `${line(HEAD)}${HEAD.at(-1)}`,
+    `${line(HEADER)}${HEADER.at(-1)}`,
     ...rows.flatMap(({ cells, loss }) => {
-      const [first = '', ...rest] = wrapped(cells.at(-1) ?? '', offset);
-      const style = STYLE[loss.severity];
+      const [first = '', ...rest] = wrapText(cells.at(-1) ?? '', offset);
+      const style = EFFECT_STYLES[loss.severity];
       const painted = (text: string) => (style === null ? text : paint(style, text));
       return [`${line(cells)}${painted(first.trimStart())}`, ...rest.map(painted)];
     }),
@@ -90,19 +96,19 @@ export function machineTable(
 const LONGEST_NAME = 26;
 
 /** Up to this number, each machine has its own line. */
-const ALONE = 10;
+const MAX_UNGROUPED_MACHINES = 10;
 
 function cellsOf(group: readonly [MachineState, ...MachineState[]]): string[] {
   const [{ fe, releases, if_it_fails }] = group;
   const used = group.flatMap(({ disk_percent }) => disk_percent ?? []);
   const percent = used.length === 0 ? '' : `${Math.floor(Math.max(...used))} %`;
   return [
-    fitting(visible(named(group.map(({ address }) => address))), LONGEST_NAME),
+    truncateToWidth(visibleText(addressesText(group.map(({ address }) => address))), LONGEST_NAME),
     fe ?? '',
     nodeCounts(group[0]).map(countText).join(' + '),
     releases.join(' ') || '?',
     percent,
-    visible(if_it_fails.why),
+    visibleText(if_it_fails.why),
   ];
 }
 
@@ -114,7 +120,7 @@ function countText({ kind, count, alive, silent }: NodeCount): string {
 }
 
 /** `10.0.0.14–20 and 5 more` */
-function named(addresses: readonly string[]): string {
+function addressesText(addresses: readonly string[]): string {
   const [first] = addressRanges(addresses);
   const more = addresses.length - (first?.count ?? 0);
   return `${first?.text ?? ''}${more === 0 ? '' : ` and ${more} more`}`;

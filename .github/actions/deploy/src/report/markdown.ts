@@ -1,15 +1,15 @@
-import { shortened, visible } from '../safe-text/visible.ts';
+import { shortenText, visibleText } from '../safe-text/visible.ts';
 
 /** A longer text is cut. The JSON report has it in full. */
-const longest = 2000;
+const MAX_TEXT_LENGTH = 2000;
 
 /**
  * Makes foreign text safe in markdown: it cannot create markup, HTML, links, mentions or issue numbers, or leave its
  * line or table cell.
  */
-export function escaped(text: string): string {
+export function escapeMarkdown(text: string): string {
   return (
-    visible(shortened(text, longest))
+    visibleText(shortenText(text, MAX_TEXT_LENGTH))
       .replace(/[&<>`|*_~[\]#\\]|:(?=\/\/)|(?<=www)\./gi, character => `&#${character.charCodeAt(0)};`)
       // GitHub decodes entities before it looks for mentions and emoji (`:a:` in `fd00::a:1`), so only a comment prevents them.
       .replace(/@|:(?=(?!\d{1,2}:)[\da-f]{1,4}:)/g, '$&<!-- -->')
@@ -17,31 +17,34 @@ export function escaped(text: string): string {
 }
 
 /** Matches only the page of a workflow run. */
-const RUN = /^https?:\/\/[a-z0-9.-]+(:\d{1,5})?\/[\w.-]+\/[\w.-]+\/actions\/runs\/(\d+)$/i;
+const RUN_URL = /^https?:\/\/[a-z0-9.-]+(:\d{1,5})?\/[\w.-]+\/[\w.-]+\/actions\/runs\/(\d+)$/i;
 
 /** Returns a link to the page of a workflow run, or escaped text for a run from a terminal. */
 export function runLink(run: string): string {
-  const [, , id] = RUN.exec(run) ?? [];
-  return id === undefined ? escaped(run) : `[${id}](${run})`;
+  const [, , id] = RUN_URL.exec(run) ?? [];
+  return id === undefined ? escapeMarkdown(run) : `[${id}](${run})`;
 }
 
 /** Returns log lines in a fence that none of them can close; [] for no lines. */
-export function fenced(lines: readonly string[], language = ''): string[] {
+export function codeFence(lines: readonly string[], language = ''): string[] {
   if (lines.length === 0) return [];
-  const shown = lines.map(line => visible(shortened(line, longest)));
+  const shown = lines.map(line => visibleText(shortenText(line, MAX_TEXT_LENGTH)));
   const ticks = Math.max(2, ...shown.flatMap(line => [...line.matchAll(/`+/g)].map(([run]) => run.length)));
   const fence = '`'.repeat(ticks + 1);
   return ['', `${fence}${language}`, ...shown, fence];
 }
 
 /** Returns a table row. The cells must already be markdown. */
-export const row = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
+export const markdownRow = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
 
 /** Returns the head of a table. The names must already be markdown. */
-export const head = (names: readonly string[]): string[] => [row(names), row(names.map(() => '---'))];
+export const markdownHeader = (names: readonly string[]): string[] => [
+  markdownRow(names),
+  markdownRow(names.map(() => '---')),
+];
 
 /** A part of a page that can be cut between its lines. */
-export interface Section {
+export interface PageSection {
   /** Sections with a lower rank are kept longer. */
   readonly rank: number;
   /** Name of the lines, such as `rows of SHOW BACKENDS`, for the note about cut lines. */
@@ -52,7 +55,7 @@ export interface Section {
 }
 
 /** Returns a section that is kept whole, or not at all. */
-export const block = (rank: number, before: readonly string[]): Section => ({
+export const wholeSection = (rank: number, before: readonly string[]): PageSection => ({
   rank,
   lines: '',
   before,
@@ -60,79 +63,80 @@ export const block = (rank: number, before: readonly string[]): Section => ({
   after: [],
 });
 
-export const NO_SECTION = block(0, []);
+export const NO_SECTION = wholeSection(0, []);
 
 /** Returns sentences in one of GitHub's coloured boxes. */
-export function alerts(kind: 'CAUTION' | 'WARNING', rank: number, all: readonly string[]): Section {
+export function alertBox(kind: 'CAUTION' | 'WARNING', rank: number, all: readonly string[]): PageSection {
   if (all.length === 0) return NO_SECTION;
   return {
     rank,
     lines: 'warnings',
     before: [`> [!${kind}]`],
-    body: all.map(one => `> ${escaped(one)}  `),
+    body: all.map(one => `> ${escapeMarkdown(one)}  `),
     after: [''],
   };
 }
 
 /** Returns the HTML comment by which the next run finds and replaces a text. The name of a cluster is `[a-z0-9-]`. */
-export const marker = (kind: 'plan' | 'drift', cluster: string): string =>
+export const hiddenMarker = (kind: 'plan' | 'drift', cluster: string): string =>
   `<!-- starrocks-ha:${kind} ${cluster.replace(/[^\w-]/g, '').slice(0, 100)} -->`;
 
 /** GitHub rejects a longer comment, issue or pull request (422). */
-export const TEXT_LIMIT = 65_536;
+export const GITHUB_TEXT_LIMIT = 65_536;
 
 /** The runner drops the whole summary of a step if it is longer. */
-export const SUMMARY_LIMIT = 1024 * 1024;
+export const JOB_SUMMARY_LIMIT = 1024 * 1024;
 
 /** Every line costs its bytes and one for the line break. */
-const bytes = (lines: readonly string[]): number => lines.reduce((sum, line) => sum + Buffer.byteLength(line) + 1, 0);
+const byteCount = (lines: readonly string[]): number =>
+  lines.reduce((sum, line) => sum + Buffer.byteLength(line) + 1, 0);
 
 /**
  * Joins the sections within `limit` bytes. A section that does not fit keeps its first lines and its end, so that no
  * table or fold stays open. The last line says what is missing.
  * @param whole where to find everything: `the job summary has all`
  */
-export function page(given: readonly Section[], limit: number, whole: string): string {
+export function markdownPage(given: readonly PageSection[], limit: number, whole: string): string {
   const sections = given.filter(({ before, body }) => before.length + body.length > 0);
-  const all = sections.map((section): Cut => ({ section, kept: section.body.length }));
-  if (bytes(text(all, whole)) <= limit) return joined(text(all, whole));
+  const all = sections.map((section): CutSection => ({ section, kept: section.body.length }));
+  if (byteCount(pageLines(all, whole)) <= limit) return joined(pageLines(all, whole));
   // Reserve space for the longest possible last line, which names every section.
   let room =
     limit -
-    bytes(
-      farewell(
-        all.map(({ section }) => ({ section, kept: NOTHING })),
+    byteCount(
+      cutNotice(
+        all.map(({ section }) => ({ section, kept: DROPPED })),
         whole,
       ),
     );
-  const kept = new Map<Section, number>();
+  const kept = new Map<PageSection, number>();
   for (const section of [...sections].sort((a, b) => a.rank - b.rank)) {
-    const fits = most(section.body.length, count => bytes(linesOf(section, count)) <= room);
+    const fits = largestFitting(section.body.length, count => byteCount(linesOf(section, count)) <= room);
     kept.set(section, fits);
-    room -= bytes(linesOf(section, fits));
+    room -= byteCount(linesOf(section, fits));
   }
   return joined(
-    text(
-      sections.map(section => ({ section, kept: kept.get(section) ?? NOTHING })),
+    pageLines(
+      sections.map(section => ({ section, kept: kept.get(section) ?? DROPPED })),
       whole,
     ),
   );
 }
 
-interface Cut {
-  readonly section: Section;
+interface CutSection {
+  readonly section: PageSection;
   /** The number of lines of its body that are kept, or `DROPPED`. */
   readonly kept: number;
 }
 
-const NOTHING = -1;
+const DROPPED = -1;
 
 const joined = (lines: readonly string[]): string => `${lines.join('\n')}\n`;
 
 /** Returns the largest number up to `high` that fits, or `DROPPED`. */
-function most(high: number, fits: (count: number) => boolean): number {
+function largestFitting(high: number, fits: (count: number) => boolean): number {
   if (fits(high)) return high;
-  let low = NOTHING;
+  let low = DROPPED;
   for (let above = high; above - low > 1; ) {
     const middle = Math.floor((low + above) / 2);
     if (fits(middle)) low = middle;
@@ -142,18 +146,18 @@ function most(high: number, fits: (count: number) => boolean): number {
 }
 
 /** If no line of a section fits, its head is useless too. */
-function linesOf(section: Section, kept: number): readonly string[] {
-  if (kept === NOTHING || (kept === 0 && section.body.length > 0)) return [];
+function linesOf(section: PageSection, kept: number): readonly string[] {
+  if (kept === DROPPED || (kept === 0 && section.body.length > 0)) return [];
   return [...section.before, ...section.body.slice(0, kept), ...section.after];
 }
 
-const text = (cuts: readonly Cut[], whole: string): string[] => [
+const pageLines = (cuts: readonly CutSection[], whole: string): string[] => [
   ...cuts.flatMap(({ section, kept }) => linesOf(section, kept)),
-  ...farewell(cuts, whole),
+  ...cutNotice(cuts, whole),
 ];
 
 /** Returns one line about everything that was cut; [] if nothing was. */
-function farewell(cuts: readonly Cut[], whole: string): string[] {
+function cutNotice(cuts: readonly CutSection[], whole: string): string[] {
   const missing = new Map<string, number>();
   for (const { section, kept } of cuts) {
     const count = section.body.length - Math.max(0, kept);

@@ -1,12 +1,12 @@
 import type { HostRow } from '../review/host-rows.ts';
 
 /** A larger drawing is unreadable. */
-const DRAWN = 50;
+const MAX_DRAWN_MACHINES = 50;
 
 /** Quotes, brackets and `%%` have a meaning in Mermaid, so no label may contain them. */
-const label = (text: string): string => text.replace(/[^A-Za-z0-9 .,:-]/g, '').slice(0, 60);
+const mermaidLabel = (text: string): string => text.replace(/[^A-Za-z0-9 .,:-]/g, '').slice(0, 60);
 
-const CLASS: Partial<Record<HostRow['change'], string>> = {
+const MERMAID_CLASSES: Partial<Record<HostRow['change'], string>> = {
   new: 'fresh',
   changed: 'changing',
   gone: 'gone',
@@ -14,17 +14,17 @@ const CLASS: Partial<Record<HostRow['change'], string>> = {
 };
 
 /** Returns the cluster as a drawing that marks new and changing machines; null if it is too large. */
-export function mermaid(hosts: readonly HostRow[]): string[] | null {
-  if (hosts.length > DRAWN) return null;
+export function clusterDrawing(hosts: readonly HostRow[]): string[] | null {
+  if (hosts.length > MAX_DRAWN_MACHINES) return null;
   return [
     'flowchart LR',
     ...hosts.map((host, at) => {
-      const kind = CLASS[host.change];
+      const kind = MERMAID_CLASSES[host.change];
       const mark = kind === undefined ? '' : `:::${kind}`;
       const word = host.change === 'unchanged' ? '' : `<br/>${host.change}`;
-      return `  h${at}["${label(host.address)}<br/>${label(host.role)}${word}"]${mark}`;
+      return `  h${at}["${mermaidLabel(host.address)}<br/>${mermaidLabel(host.role)}${word}"]${mark}`;
     }),
-    ...rows(hosts.length),
+    ...rowLinks(hosts.length),
     '  classDef fresh stroke:#1a7f37,stroke-width:3px',
     '  classDef changing stroke:#bf8700,stroke-width:3px',
     '  classDef gone stroke:#cf222e,stroke-width:3px,stroke-dasharray:5 5',
@@ -33,12 +33,12 @@ export function mermaid(hosts: readonly HostRow[]): string[] | null {
 }
 
 /** Machines per row. Without invisible links between them, Mermaid puts all machines into one column. */
-const COLUMNS = 4;
+const MACHINES_PER_ROW = 4;
 
-function rows(count: number): string[] {
-  const starts = Array.from({ length: Math.ceil(count / COLUMNS) }, (_, at) => at * COLUMNS);
+function rowLinks(count: number): string[] {
+  const starts = Array.from({ length: Math.ceil(count / MACHINES_PER_ROW) }, (_, at) => at * MACHINES_PER_ROW);
   return starts
-    .map(start => Array.from({ length: Math.min(COLUMNS, count - start) }, (_, at) => `h${start + at}`))
+    .map(start => Array.from({ length: Math.min(MACHINES_PER_ROW, count - start) }, (_, at) => `h${start + at}`))
     .filter(row => row.length > 1)
     .map(row => `  ${row.join(' ~~~ ')}`);
 }

@@ -1,9 +1,9 @@
-import { fitting, mysqlTable, tableWidth } from './table.ts';
+import { mysqlTable, tableWidth, truncateToWidth } from './table.ts';
 
 type Row = Readonly<Record<string, string>>;
 
 /** How much of SHOW FRONTENDS and SHOW BACKENDS fits. */
-export interface Room {
+export interface TableRoom {
   /** Width of the terminal in characters; infinite for a file. */
   readonly columns: number;
   /** Show all columns of StarRocks, even if they do not fit. */
@@ -11,17 +11,17 @@ export interface Room {
 }
 
 /** For reports in files. */
-export const ALL: Room = { columns: Number.POSITIVE_INFINITY, wide: true };
+export const UNLIMITED_ROOM: TableRoom = { columns: Number.POSITIVE_INFINITY, wide: true };
 
 /** StarRocks' names, the most important first: a narrow terminal drops the last ones. */
-const SHOWN = {
+const PREFERRED_COLUMNS = {
   frontends: ['IP', 'Role', 'Alive', 'Join', 'Version', 'LastHeartbeat', 'StartTime', 'ReplayedJournalId', 'QueryPort'],
   backends: ['IP', 'Alive', 'TabletNum', 'Version', 'LastHeartbeat', 'MaxDiskUsedPct', 'LastStartTime', 'BackendId'],
   compute_nodes: ['IP', 'Alive', 'Version', 'LastHeartbeat', 'NumRunningQueries', 'MemUsedPct', 'LastStartTime'],
 };
 
 /** Columns that appear next to Alive only if a node does not have this healthy value. */
-const UNUSUAL: Readonly<Record<string, string>> = {
+const HEALTHY_VALUES: Readonly<Record<string, string>> = {
   ErrMsg: '',
   SystemDecommissioned: 'false',
   ClusterDecommissioned: 'false',
@@ -31,15 +31,21 @@ const UNUSUAL: Readonly<Record<string, string>> = {
 const longestCell = (columns: number): number => Math.min(60, Math.max(20, columns - 45));
 
 /** Returns a table with as many of the important columns as fit; '' for no rows. */
-export function nodeTable(kind: keyof typeof SHOWN, rows: readonly Row[], { columns, wide }: Room): string {
+export function nodeTable(
+  kind: keyof typeof PREFERRED_COLUMNS,
+  rows: readonly Row[],
+  { columns, wide }: TableRoom,
+): string {
   const names = [...new Set(rows.flatMap(row => Object.keys(row)))];
   if (wide || !names.includes('IP')) return mysqlTable(rows);
   const limit = longestCell(columns);
   const cells = (shown: readonly string[]): Row[] =>
-    rows.map(row => Object.fromEntries(shown.map(name => [name, fitting(row[name] ?? '', limit)])));
+    rows.map(row => Object.fromEntries(shown.map(name => [name, truncateToWidth(row[name] ?? '', limit)])));
   const several = new Set(rows.map(row => row['IP'])).size < rows.length;
-  const unusual = Object.keys(UNUSUAL).filter(name => rows.some(row => (row[name] ?? UNUSUAL[name]) !== UNUSUAL[name]));
-  const wanted = SHOWN[kind].flatMap(name => (name === 'Alive' ? [name, ...unusual] : [name]));
+  const unusual = Object.keys(HEALTHY_VALUES).filter(name =>
+    rows.some(row => (row[name] ?? HEALTHY_VALUES[name]) !== HEALTHY_VALUES[name]),
+  );
+  const wanted = PREFERRED_COLUMNS[kind].flatMap(name => (name === 'Alive' ? [name, ...unusual] : [name]));
   let chosen = ['IP'];
   for (const name of [...(several ? ['HeartbeatPort'] : []), ...wanted].filter(one => names.includes(one))) {
     const more = names.filter(one => one === name || chosen.includes(one));

@@ -1,17 +1,17 @@
 import type { Problem } from '../error.ts';
-import { escaped, fenced, NO_SECTION, type Section } from './markdown.ts';
+import { codeFence, escapeMarkdown, NO_SECTION, type PageSection } from './markdown.ts';
 import { colonPrefix, type Note, placesText, postponedNotes } from './note.ts';
 
 /** Renders a note as an item of a list, with its detail below it. */
 export const noteAsListItem = (note: Note): string =>
-  [`- ${oneLine(note)}`, ...fenced(note.detail).map(line => `  ${line}`)].join('\n');
+  [`- ${oneLine(note)}`, ...codeFence(note.detail).map(line => `  ${line}`)].join('\n');
 
 /** Renders a note as one line in a coloured box, without its step and its detail. */
 export const noteInBox = (note: Note): string => `> ${oneLine({ ...note, step: null })}  `;
 
 function oneLine(note: Note): string {
   const { step, kind, code, message, hint } = note;
-  const text = `${escaped(colonPrefix(placesText(note), step, kind))}${escaped(message)} ${escaped(hint)}`;
+  const text = `${escapeMarkdown(colonPrefix(placesText(note), step, kind))}${escapeMarkdown(message)} ${escapeMarkdown(hint)}`;
   return code === null ? text : `\`${code}\` ${text}`;
 }
 
@@ -24,19 +24,19 @@ export function noteAsParagraphs(note: Note, cause: Note | undefined): string[] 
   const doing = step?.replace(` on ${places[0]}`, '') ?? null;
   const where = [placesText(note), doing].filter(part => part !== null).join(', ') || 'The cluster';
   return [
-    `**${escaped(where)}:** ${escaped(`${colonPrefix(kind)}${message}`)}${code === null ? '' : ` \`${code}\``}`,
+    `**${escapeMarkdown(where)}:** ${escapeMarkdown(`${colonPrefix(kind)}${message}`)}${code === null ? '' : ` \`${code}\``}`,
     ...(cause === undefined
       ? []
-      : [`**Most likely cause:** ${escaped(cause.message)} Seen: ${escaped(cause.detail.join(' '))}`]),
-    `**Next:** ${escaped((cause ?? note).hint)}`,
+      : [`**Most likely cause:** ${escapeMarkdown(cause.message)} Seen: ${escapeMarkdown(cause.detail.join(' '))}`]),
+    `**Next:** ${escapeMarkdown((cause ?? note).hint)}`,
   ];
 }
 
 /** Returns the box with the changes that a deploy leaves for a later run. Their details follow below it. */
-export function postponedBox(rank: number, waiting: readonly Problem[] | undefined): Section {
+export function postponedBox(rank: number, waiting: readonly Problem[] | undefined): PageSection {
   const notes = postponedNotes(waiting);
   if (notes.length === 0) return NO_SECTION;
-  const detail = notes.flatMap(note => fenced(note.detail));
+  const detail = notes.flatMap(note => codeFence(note.detail));
   return {
     rank,
     lines: 'reasons',

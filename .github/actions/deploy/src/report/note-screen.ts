@@ -1,13 +1,13 @@
 import { plural } from '#compiler/diagnostics/counted.ts';
-import type { Severity } from '#compiler/diagnostics/diagnostic.ts';
-import { gist } from '../diagnose/excerpt.ts';
-import { withoutStamp } from '../diagnose/log-lines.ts';
-import { visible } from '../safe-text/visible.ts';
-import { type Colour, SEVERITY_STYLES, styled } from './colour.ts';
+import type { DiagnosticSeverity } from '#compiler/diagnostics/diagnostic.ts';
+import { shortenProblemDetail } from '../diagnose/excerpt.ts';
+import { withoutLogPrefix } from '../diagnose/log-lines.ts';
+import { visibleText } from '../safe-text/visible.ts';
+import { type ColourMode, SEVERITY_STYLES, styledText } from './colour.ts';
 import { type Note, placedMessage } from './note.ts';
-import { firstLines, hanging, wrapped } from './wrapped.ts';
+import { firstLines, wrapBehindPrefix, wrapText } from './wrapped.ts';
 
-const MARKS: Record<Severity, string> = { error: '✗', warning: '!', notice: '·' };
+const MARKS: Record<DiagnosticSeverity, string> = { error: '✗', warning: '!', notice: '·' };
 
 /** Lines of the screen for the whole detail of a note, and for one line of it. */
 const DETAIL_LINES = 6;
@@ -17,18 +17,18 @@ const ONE_DETAIL_LINES = 3;
  * Renders a note for a screen of 80 columns: a mark, the places and the message, then the detail and what to do.
  * @param messageLines a longer message is cut
  */
-export function noteOnScreen(note: Note, colour: Colour, messageLines = Number.POSITIVE_INFINITY): string[] {
+export function noteOnScreen(note: Note, colour: ColourMode, messageLines = Number.POSITIVE_INFINITY): string[] {
   const { severity, code, detail, hint, command } = note;
-  const mark = styled(colour, SEVERITY_STYLES[severity], MARKS[severity]);
+  const mark = styledText(colour, SEVERITY_STYLES[severity], MARKS[severity]);
   const text = `${placedMessage(note)}${code === null ? '' : ` ${code}`}`;
-  const [head = '', ...rest] = firstLines(messageLines, wrapped(text, 2));
-  const explanation = [...detailLines(detail), ...(hint === '' ? [] : wrapped(hint, 2))];
+  const [head = '', ...rest] = firstLines(messageLines, wrapText(text, 2));
+  const explanation = [...detailLines(detail), ...(hint === '' ? [] : wrapText(hint, 2))];
   return [
     `${mark} ${head.trimStart()}`,
     ...rest,
-    ...explanation.map(line => styled(colour, 'dim', line)),
+    ...explanation.map(line => styledText(colour, 'dim', line)),
     // A command stays on one line, so that it can be copied.
-    ...(command === '' ? [] : [`  ${visible(command)}`]),
+    ...(command === '' ? [] : [`  ${visibleText(command)}`]),
   ];
 }
 
@@ -49,8 +49,8 @@ export function fitNotes(
 /** Shows fewer lines rather than parts of lines: the cause is often at the end of one. */
 function detailLines(detail: readonly string[]): string[] {
   const shown: string[][] = [];
-  for (const line of gist(detail)) {
-    const lines = firstLines(ONE_DETAIL_LINES, hanging('  | ', withoutStamp(line).trim()));
+  for (const line of shortenProblemDetail(detail)) {
+    const lines = firstLines(ONE_DETAIL_LINES, wrapBehindPrefix('  | ', withoutLogPrefix(line).trim()));
     if (shown.flat().length + lines.length > DETAIL_LINES) break;
     shown.push(lines);
   }

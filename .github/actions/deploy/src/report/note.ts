@@ -1,11 +1,11 @@
-import type { Severity } from '#compiler/diagnostics/diagnostic.ts';
+import type { DiagnosticSeverity } from '#compiler/diagnostics/diagnostic.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
 import type { Problem } from '../error.ts';
 import { groupBy } from '../group-by.ts';
 import type { Deviation, DeviationKind } from '../verify/deviation.ts';
-import { addressAt } from './address-in-text.ts';
-import { addressRange } from './address-range.ts';
-import { alsoOn, keyWithoutHost } from './same-problems.ts';
+import { indexOfAddress } from './address-in-text.ts';
+import { addressRangeText } from './address-range.ts';
+import { keyWithoutHost, withOtherHosts } from './same-problems.ts';
 
 /**
  * Something that a person has to know, and what to do about it. Problems, deviations, diagnoses and the like become
@@ -13,7 +13,7 @@ import { alsoOn, keyWithoutHost } from './same-problems.ts';
  * its medium.
  */
 export interface Note {
-  readonly severity: Severity;
+  readonly severity: DiagnosticSeverity;
   /** The machines, nodes or lines of a file that the note is about. */
   readonly places: readonly string[];
   /** The step that failed, such as `observe`, or `left for later`. Short forms leave it out. */
@@ -85,12 +85,12 @@ export function mergeNotes(notes: readonly Note[], distinguish: (note: Note) => 
 /** If the message already names the first place, the others move to its end: `… The same on 10.0.0.12–13.` */
 export function withoutRepeatedPlace(note: Note): Note {
   const [first, ...others] = note.places;
-  if (first === undefined || addressAt(note.message, first) < 0) return note;
-  return { ...note, places: [], message: alsoOn(note.message, others) };
+  if (first === undefined || indexOfAddress(note.message, first) < 0) return note;
+  return { ...note, places: [], message: withOtherHosts(note.message, others) };
 }
 
 /** Returns the places as `10.0.0.11–13`; null if there are none. */
-export const placesText = ({ places }: Note): string | null => (places.length === 0 ? null : addressRange(places));
+export const placesText = ({ places }: Note): string | null => (places.length === 0 ? null : addressRangeText(places));
 
 /** Returns the message behind its places: `10.0.0.11–13: The disk is full.` */
 export const placedMessage = (note: Note): string => `${colonPrefix(placesText(note))}${note.message}`;

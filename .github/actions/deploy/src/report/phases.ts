@@ -1,22 +1,22 @@
-import { inOrder } from '#compiler/contract/address.ts';
+import { compareAddresses } from '#compiler/contract/address.ts';
 import { plural } from '#compiler/diagnostics/counted.ts';
 import { groupBy } from '../group-by.ts';
-import type { Impact } from '../plan/impact.ts';
+import type { WaveImpact } from '../plan/impact.ts';
 import { isTool } from '../world/place.ts';
-import type { Action } from '../world/step.ts';
-import { impactText } from './impact-text.ts';
+import type { StepAction } from '../world/step.ts';
+import { impactClauses } from './impact-text.ts';
 import type { WaveReport } from './run-report.ts';
 
 /** Consecutive waves that do the same to different nodes, shown to people as one. */
-export interface Phase {
+export interface PlanPhase {
   /** `restart 30 BEs, one at a time`, or the step's own title if there is only one. */
-  readonly what: string;
+  readonly title: string;
   readonly hosts: readonly string[];
   readonly reasons: readonly string[];
   /** Titles of the steps. */
   readonly steps: readonly string[];
   /** The quorum and replicas that remain at the worst moment, one clause each. */
-  readonly left: readonly string[];
+  readonly remaining: readonly string[];
   /** Steps that the phase needs but that people need not decide on: `switch tablet balancing off`. */
   readonly before: readonly string[];
   readonly afterwards: readonly string[];
@@ -25,11 +25,11 @@ export interface Phase {
 }
 
 /** These steps take nothing down and belong to every phase, so they are not shown. */
-const SILENT: ReadonlySet<Action> = new Set(['prepare', 'remember', 'track']);
+const HIDDEN_ACTIONS: ReadonlySet<StepAction> = new Set(['prepare', 'remember', 'track']);
 /** These steps only support the phase before or after them. */
-const BOOKKEEPING: ReadonlySet<Action> = new Set(['note', 'hold', 'resume', 'image', 'copy', 'rename']);
+const SUPPORTING_ACTIONS: ReadonlySet<StepAction> = new Set(['note', 'hold', 'resume', 'image', 'copy', 'rename']);
 
-interface Group {
+interface WaveGroup {
   readonly key: string;
   readonly waves: WaveReport[];
   readonly before: Set<string>;
@@ -38,20 +38,20 @@ interface Group {
   copies: number;
 }
 
-export function phases(all: readonly WaveReport[]): Phase[] {
-  const groups: Group[] = [];
+export function planPhases(all: readonly WaveReport[]): PlanPhase[] {
+  const groups: WaveGroup[] = [];
   const told = new Set<string>();
   let waiting: string[] = [];
   let copies = 0;
-  for (const wave of all.filter(({ steps }) => !steps.every(({ action }) => SILENT.has(action)))) {
-    if (wave.steps.every(({ action }) => BOOKKEEPING.has(action))) {
+  for (const wave of all.filter(({ steps }) => !steps.every(({ action }) => HIDDEN_ACTIONS.has(action)))) {
+    if (wave.steps.every(({ action }) => SUPPORTING_ACTIONS.has(action))) {
       // An upgrade switches balancing off again after each FE. Once is enough for the reader.
       if (!told.has(wave.title)) waiting.push(wave.title);
       told.add(wave.title);
       copies += Math.max(...wave.steps.map(({ action, seconds }) => (action === 'copy' ? seconds : 0)));
       continue;
     }
-    const key = keyOf(wave);
+    const key = phaseKey(wave);
     const last = groups.at(-1);
     const group =
       last?.key === key
@@ -70,23 +70,23 @@ export function phases(all: readonly WaveReport[]): Phase[] {
 }
 
 /** The title is part of the key, because the restart of the leader must stay a separate phase. */
-const keyOf = ({ title, steps }: WaveReport): string =>
+const phaseKey = ({ title, steps }: WaveReport): string =>
   JSON.stringify([title, [...new Set(steps.map(({ action, service }) => `${action} ${kindOf(service)}`))].sort()]);
 
 const kindOf = (service: string | null): 'FE' | 'BE' | 'tool' | 'machine' =>
   service === null ? 'machine' : isTool(service) ? 'tool' : service === 'starrocks-fe' ? 'FE' : 'BE';
 
-function phaseOf({ waves, before, afterwards, copies }: Group): Phase {
+function phaseOf({ waves, before, afterwards, copies }: WaveGroup): PlanPhase {
   const steps = waves.flatMap(wave => wave.steps);
   const hosts = steps.flatMap(({ host }) => host ?? []);
   const seconds = waves.map(wave => Math.max(...wave.steps.map(step => step.seconds)));
   return {
-    what: titleOf(waves),
+    title: titleOf(waves),
     // With several waves, the hosts keep the order in which their turn comes.
-    hosts: waves.length > 1 ? hosts : hosts.toSorted(inOrder),
+    hosts: waves.length > 1 ? hosts : hosts.toSorted(compareAddresses),
     reasons: [...new Set(steps.map(({ reason }) => reason))],
     steps: steps.map(({ title }) => title),
-    left: leftOf(waves),
+    remaining: remainingCapacity(waves),
     before: [...before],
     afterwards: [...afterwards],
     seconds: steps.some(({ action }) => action === 'drain') ? null : seconds.reduce((sum, one) => sum + one, copies),
@@ -100,13 +100,13 @@ function titleOf(waves: readonly WaveReport[]): string {
   if (steps.every(({ service }) => kindOf(service) === 'tool')) return waves[0]?.title ?? '';
   const together = Math.max(...waves.map(wave => wave.steps.length));
   const pace = waves.length === 1 ? 'together' : together === 1 ? 'one at a time' : `up to ${together} at a time`;
-  const named = steps.map(({ action, service }) => ({ verb: VERBS[action] ?? action, kind: kindOf(service) }));
+  const named = steps.map(({ action, service }) => ({ verb: ACTION_VERBS[action] ?? action, kind: kindOf(service) }));
   const groups = groupBy(named, ({ verb, kind }) => `${verb} ${kind}`);
   const parts = [...groups.values()].map(group => `${group[0].verb} ${plural(group.length, group[0].kind)}`);
   return `${parts.join(', ')}, ${pace}`;
 }
 
-const VERBS: Partial<Record<Action, string>> = {
+const ACTION_VERBS: Partial<Record<StepAction, string>> = {
   move: 'move the data of',
   readmit: 'end the blacklisting of',
   undrain: 'cancel the drain of',
@@ -118,15 +118,15 @@ const VERBS: Partial<Record<Action, string>> = {
 };
 
 /** Describes the worst wave, and the nodes that are down for other reasons. */
-function leftOf(waves: readonly WaveReport[]): string[] {
+function remainingCapacity(waves: readonly WaveReport[]): string[] {
   const impacts = waves.flatMap(({ impact }) => (impact === null || impact.down.length === 0 ? [] : [impact]));
-  const [worst] = impacts.toSorted((a, b) => spare(a) - spare(b));
+  const [worst] = impacts.toSorted((a, b) => spareNodes(a) - spareNodes(b));
   if (worst === undefined) return [];
   const own = new Set(waves.flatMap(({ steps }) => steps.map(({ host, service }) => `${host}/${service}`)));
   const others = [...new Set(impacts.flatMap(({ down }) => down))].filter(node => !own.has(node));
-  const [, ...left] = impactText(worst);
+  const [, ...left] = impactClauses(worst);
   return [...left, ...(others.length === 0 ? [] : [`also down: ${others.join(', ')}`])];
 }
 
-const spare = ({ quorum, replicas }: Impact): number =>
+const spareNodes = ({ quorum, replicas }: WaveImpact): number =>
   Math.min(quorum === null ? 99 : quorum.up - quorum.needed, replicas?.left ?? 99);

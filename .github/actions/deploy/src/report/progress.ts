@@ -1,7 +1,7 @@
-import { visible } from '../safe-text/visible.ts';
-import { type Colour, styled } from './colour.ts';
-import { fitting, padded, width } from './table.ts';
-import { duration } from './verdict.ts';
+import { visibleText } from '../safe-text/visible.ts';
+import { type ColourMode, styledText } from './colour.ts';
+import { padToWidth, textWidth, truncateToWidth } from './table.ts';
+import { durationText } from './verdict.ts';
 
 /** A host starts a task. `doing` is '' when the host has finished. */
 export interface ProgressEvent {
@@ -25,34 +25,38 @@ export interface ProgressView {
   done(): void;
 }
 
-export interface Screen {
+export interface ProgressScreen {
   readonly write: (text: string) => void;
   /** Called for each drawing, because people resize windows. */
   readonly size: () => { readonly columns: number; readonly rows: number };
   readonly now: () => number;
-  readonly colour: Colour;
+  readonly colour: ColourMode;
 }
 
-const what = ({ service, doing }: ProgressEvent): string => visible(service === null ? doing : `${service}: ${doing}`);
+const taskText = ({ service, doing }: ProgressEvent): string =>
+  visibleText(service === null ? doing : `${service}: ${doing}`);
 
 /** Returns one line for each busy host. If there are too many for the screen, the longest tasks stay. */
-export function frame(events: readonly ProgressEvent[], { size, now, colour }: Omit<Screen, 'write'>): string[] {
+export function progressFrame(
+  events: readonly ProgressEvent[],
+  { size, now, colour }: Omit<ProgressScreen, 'write'>,
+): string[] {
   const { columns, rows } = size();
   const busy = events.filter(event => event.doing !== '');
   const room = Math.max(1, rows - 2);
   const shown = busy.length <= room ? busy : busy.toSorted((a, b) => a.since - b.since).slice(0, room - 1);
-  const longest = Math.max(0, ...shown.map(event => width(visible(event.host))));
+  const longest = Math.max(0, ...shown.map(event => textWidth(visibleText(event.host))));
   const lines = shown.map(event => {
-    const head = `${padded(visible(event.host), longest)}  `;
-    const time = ` ${duration(now() - event.since)}`;
-    const doing = fitting(what(event), Math.max(1, columns - width(head) - width(time) - 1));
-    return `${head}${doing}${styled(colour, 'dim', time)}`;
+    const head = `${padToWidth(visibleText(event.host), longest)}  `;
+    const time = ` ${durationText(now() - event.since)}`;
+    const doing = truncateToWidth(taskText(event), Math.max(1, columns - textWidth(head) - textWidth(time) - 1));
+    return `${head}${doing}${styledText(colour, 'dim', time)}`;
   });
   return shown.length === busy.length ? lines : [...lines, `… and ${busy.length - shown.length} more`];
 }
 
 /** Draws one line for each busy host, with its task and time, and replaces it in place. */
-export function liveProgress(screen: Screen): ProgressView {
+export function liveProgress(screen: ProgressScreen): ProgressView {
   const events = new Map<string, ProgressEvent>();
   let drawn = 0;
   /** Lines to print later; null while the view can be seen. */
@@ -63,7 +67,7 @@ export function liveProgress(screen: Screen): ProgressView {
       kept += above;
       return;
     }
-    const lines = frame([...events.values()], screen);
+    const lines = progressFrame([...events.values()], screen);
     screen.write(`${clear()}${above}${lines.map(line => `${line}\n`).join('')}`);
     drawn = lines.length;
   };
@@ -93,15 +97,15 @@ export function liveProgress(screen: Screen): ProgressView {
 }
 
 /** Prints one line for each event, which starts with the host. For logs, where no line can be replaced. */
-export function plainProgress({ write }: Pick<Screen, 'write'>): ProgressView {
+export function plainProgress({ write }: Pick<ProgressScreen, 'write'>): ProgressView {
   const last = new Map<string, string>();
   return {
     show(event) {
-      const line = what(event);
+      const line = taskText(event);
       // A long wait sends the same event again and again.
       if (last.get(event.host) === line) return;
       last.set(event.host, line);
-      if (event.doing !== '') write(`${visible(event.host)}: ${line}\n`);
+      if (event.doing !== '') write(`${visibleText(event.host)}: ${line}\n`);
     },
     tick: () => undefined,
     print: line => write(`${line}\n`),

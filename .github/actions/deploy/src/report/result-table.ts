@@ -1,12 +1,12 @@
-import { visible, visibleLine } from '../safe-text/visible.ts';
+import { visibleLine, visibleText } from '../safe-text/visible.ts';
 import { nodeTable } from './node-table.ts';
-import { fitting, lineOf, ruleOf, tableWidth, width } from './table.ts';
+import { tableBorder, tableLine, tableWidth, textWidth, truncateToWidth } from './table.ts';
 
 /** The values of a row as text; null for NULL. */
 type Row = readonly (string | null)[];
 
 /** A column that is too wide keeps at least this many characters. */
-const LEAST = 16;
+const MIN_COLUMN_WIDTH = 16;
 
 /** A result that is printed in parts. */
 export interface ResultTable {
@@ -15,7 +15,7 @@ export interface ResultTable {
   readonly foot: string;
 }
 
-const shown = (value: string | null): string => visible(value ?? 'NULL');
+const cellText = (value: string | null): string => visibleText(value ?? 'NULL');
 
 /**
  * Chooses the layout of a result: a table, one line for each column, or plain text.
@@ -29,26 +29,26 @@ export function resultTable(
   { isAll, room }: { readonly isAll: boolean; readonly room: number },
 ): ResultTable {
   const natural = widthsOf(names, first);
-  const isNarrow = total(natural) <= room && !first.some(row => row.some(value => value?.includes('\n')));
-  if (!isNarrow && isAll && first.length === 1) return vertical(names);
-  if (!isNarrow && names.length === 1) return plain(names);
-  return (isAll ? nodesTable(names, first, room) : null) ?? framed(names, natural, room);
+  const isNarrow = totalWidth(natural) <= room && !first.some(row => row.some(value => value?.includes('\n')));
+  if (!isNarrow && isAll && first.length === 1) return verticalTable(names);
+  if (!isNarrow && names.length === 1) return plainTable(names);
+  return (isAll ? nodesTable(names, first, room) : null) ?? framedTable(names, natural, room);
 }
 
-function framed(names: readonly string[], natural: readonly number[], room: number): ResultTable {
-  const widths = fitted(natural, room);
+function framedTable(names: readonly string[], natural: readonly number[], room: number): ResultTable {
+  const widths = fitWidths(natural, room);
   const hidden = names.length - widths.length;
   const isCut = widths.some((columns, at) => columns < (natural[at] ?? 0));
   const line = (cells: Row) =>
-    `${lineOf(
-      widths.map((columns, at) => fitting(shown(cells[at] ?? null), columns)),
+    `${tableLine(
+      widths.map((columns, at) => truncateToWidth(cellText(cells[at] ?? null), columns)),
       widths,
     )}\n`;
   const more = [
     ...(hidden > 0 ? [`${hidden} more column${hidden === 1 ? '' : 's'}`] : []),
     ...(isCut ? ['texts that end with …'] : []),
   ];
-  const rule = `${ruleOf(widths)}\n`;
+  const rule = `${tableBorder(widths)}\n`;
   return {
     head: `${rule}${line(names)}${rule}`,
     rows: rows => rows.map(line).join(''),
@@ -57,9 +57,9 @@ function framed(names: readonly string[], natural: readonly number[], room: numb
 }
 
 /** Each column gets a line, and texts keep their own lines, as the mysql client shows a row after \G. */
-export function vertical(names: readonly string[]): ResultTable {
-  const labels = names.map(visible);
-  const columns = Math.max(...labels.map(width));
+export function verticalTable(names: readonly string[]): ResultTable {
+  const labels = names.map(visibleText);
+  const columns = Math.max(...labels.map(textWidth));
   let number = 0;
   const text = (value: string | null) =>
     (value ?? 'NULL')
@@ -68,46 +68,53 @@ export function vertical(names: readonly string[]): ResultTable {
       .join(`\n${' '.repeat(columns + 2)}`);
   const one = (row: Row): string => {
     number += 1;
-    const lines = labels.map((name, at) => `${' '.repeat(columns - width(name))}${name}: ${text(row[at] ?? null)}\n`);
+    const lines = labels.map(
+      (name, at) => `${' '.repeat(columns - textWidth(name))}${name}: ${text(row[at] ?? null)}\n`,
+    );
     return `*** row ${number} ***\n${lines.join('')}`;
   };
   return { head: '', rows: rows => rows.map(one).join(''), foot: '' };
 }
 
 /** A single wide column, such as the result of EXPLAIN, is easier to read without a frame. */
-const plain = (names: readonly string[]): ResultTable => ({
-  head: `${names.map(visible).join('')}\n`,
+const plainTable = (names: readonly string[]): ResultTable => ({
+  head: `${names.map(visibleText).join('')}\n`,
   rows: rows => rows.map(([value]) => `${(value ?? 'NULL').split('\n').map(visibleLine).join('\n')}\n`).join(''),
   foot: '',
 });
 
-const total = (widths: readonly number[]): number => widths.reduce((sum, columns) => sum + columns + 3, 1);
+const totalWidth = (widths: readonly number[]): number => widths.reduce((sum, columns) => sum + columns + 3, 1);
 
 const widthsOf = (names: readonly string[], rows: readonly Row[]): number[] =>
   names.map((name, at) =>
-    rows.reduce((most, row) => Math.max(most, width(shown(row[at] ?? null))), width(visible(name))),
+    rows.reduce((most, row) => Math.max(most, textWidth(cellText(row[at] ?? null))), textWidth(visibleText(name))),
   );
 
 /** Narrows the widest columns first, and leaves out the last ones if that is not enough. */
-function fitted(natural: readonly number[], room: number): number[] {
-  if (total(natural) <= room) return [...natural];
+function fitWidths(natural: readonly number[], room: number): number[] {
+  if (totalWidth(natural) <= room) return [...natural];
   const within = (limit: number) => natural.map(columns => Math.min(columns, limit));
-  let [low, high] = [LEAST, Math.max(LEAST, ...natural)];
+  let [low, high] = [MIN_COLUMN_WIDTH, Math.max(MIN_COLUMN_WIDTH, ...natural)];
   while (low < high) {
     const middle = Math.ceil((low + high) / 2);
-    if (total(within(middle)) <= room) low = middle;
+    if (totalWidth(within(middle)) <= room) low = middle;
     else high = middle - 1;
   }
   const widths = within(low);
-  while (widths.length > 1 && total(widths) > room) widths.pop();
+  while (widths.length > 1 && totalWidth(widths) > room) widths.pop();
   return widths;
 }
 
 /** SHOW FRONTENDS and the like are wider than any terminal, and their last columns matter most. */
-const NODES = { EditLogPort: 'frontends', BackendId: 'backends', ComputeNodeId: 'compute_nodes' } as const;
+const NODE_TABLE_BY_COLUMN = {
+  EditLogPort: 'frontends',
+  BackendId: 'backends',
+  ComputeNodeId: 'compute_nodes',
+} as const;
 
 function nodesTable(names: readonly string[], rows: readonly Row[], room: number): ResultTable | null {
-  const [, kind] = Object.entries(NODES).find(([name]) => names.includes(name) && names.includes('Alive')) ?? [];
+  const [, kind] =
+    Object.entries(NODE_TABLE_BY_COLUMN).find(([name]) => names.includes(name) && names.includes('Alive')) ?? [];
   const records = rows.map(row => Object.fromEntries(names.map((name, at) => [name, row[at] ?? 'NULL'])));
   if (kind === undefined || tableWidth(records) <= room) return null;
   const table = nodeTable(kind, records, { columns: room, wide: false });

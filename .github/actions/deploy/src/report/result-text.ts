@@ -1,10 +1,10 @@
-import { visible, visibleJson } from '../safe-text/visible.ts';
+import { visibleJson, visibleText } from '../safe-text/visible.ts';
 
 /** The values of a row as text; null for NULL. */
 type Row = readonly (string | null)[];
 
 /** The escapes that the mysql client uses in tab-separated output. */
-const ESCAPED = new Map([
+const TAB_ESCAPES = new Map([
   ['\\', '\\\\'],
   ['\t', '\\t'],
   ['\n', '\\n'],
@@ -13,12 +13,12 @@ const ESCAPED = new Map([
 ]);
 
 /** Returns a row as one line with tabs between its values. Characters that would act on a terminal appear as text. */
-export const tabbed = (row: Row): string =>
+export const tabSeparatedLine = (row: Row): string =>
   `${row
     .map(value =>
       (value ?? 'NULL')
         .split(/([\\\t\n\r\0])/)
-        .map(part => ESCAPED.get(part) ?? visible(part))
+        .map(part => TAB_ESCAPES.get(part) ?? visibleText(part))
         .join(''),
     )
     .join('\t')}\n`;
@@ -35,7 +35,7 @@ function uniqueNames(names: readonly string[]): string[] {
 }
 
 /** Returns a function that makes an object of a row, as JSON without characters that would act on a terminal. */
-export function jsonRows(columns: readonly string[]): (row: Row) => string {
+export function jsonRowFormatter(columns: readonly string[]): (row: Row) => string {
   const names = uniqueNames(columns);
   return row => visibleJson(JSON.stringify(Object.fromEntries(names.map((name, at) => [name, row[at] ?? null]))));
 }

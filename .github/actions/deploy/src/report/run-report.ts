@@ -1,12 +1,12 @@
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
 import type { Problem } from '../error.ts';
 import type { Approval } from '../plan/approval.ts';
-import type { Impact } from '../plan/impact.ts';
-import type { Bar } from '../plan/timeline.ts';
+import type { WaveImpact } from '../plan/impact.ts';
+import type { TimelineBar } from '../plan/timeline.ts';
 import type { Verb } from '../verbs.ts';
 import type { Deviation } from '../verify/deviation.ts';
-import type { Interruption } from '../verify/interruption.ts';
-import type { RowContract } from '../world/row-contract.ts';
+import type { ClientInterruption } from '../verify/interruption.ts';
+import type { ExpectedRowChanges } from '../world/row-contract.ts';
 import type { Step } from '../world/step.ts';
 import type { MachineState } from './machine-table.ts';
 
@@ -55,7 +55,7 @@ export interface StepReport {
 }
 
 /** The last lines of one log on one machine, with all secrets masked. */
-export interface LogText {
+export interface FetchedLog {
   /** Path below the folder for logs: `192.168.1.10/starrocks-fe/fe.log`. */
   readonly name: string;
   readonly text: string;
@@ -71,7 +71,7 @@ export interface PlannedStep extends Pick<Step, 'action' | 'host' | 'service' | 
 export interface WaveReport {
   readonly title: string;
   readonly steps: readonly PlannedStep[];
-  readonly impact: Impact | null;
+  readonly impact: WaveImpact | null;
 }
 
 /** One run as data. The job summary, the terminal, the annotations and the JSON report all show it. */
@@ -111,9 +111,9 @@ export interface RunReport {
   /** The waves of the plan, whether or not they ran; [] if nothing was planned. */
   readonly waves: readonly WaveReport[];
   /** The changes of the cluster's rows in this plan; null if there is nothing to do. */
-  readonly rows: RowContract | null;
+  readonly rows: ExpectedRowChanges | null;
   /** The expected time of each step; [] once a step has run. */
-  readonly timeline: readonly Bar[];
+  readonly timeline: readonly TimelineBar[];
   /** The most likely causes of problems; [] if nobody asked or all nodes are healthy. */
   readonly diagnoses: readonly Diagnosis[];
   /** In the order of cluster.yaml. */
@@ -139,9 +139,9 @@ export interface RunReport {
   /** Where clients connect; absent if cluster.yaml declares no such place. */
   readonly proxies?: readonly Readonly<Record<string, string>>[];
   /** The result of `logs`; [] in all other modes. */
-  readonly logs: readonly LogText[];
+  readonly logs: readonly FetchedLog[];
   /** Absent if the run stopped and started no node of a cluster that had a leader. */
-  readonly interruption?: Interruption;
+  readonly interruption?: ClientInterruption;
   /** Number of connections, commands, statements and so on, by name. */
   readonly counters: Readonly<Record<string, number>>;
   /** The next task for a person, in one or two sentences; absent if there is none. */
@@ -177,7 +177,7 @@ export interface AuditRecord {
   readonly problems: readonly string[];
   /** One sentence each, about an outage, an unreachable machine or a freed lock. */
   readonly notes?: readonly string[];
-  readonly interruption?: Interruption;
+  readonly interruption?: ClientInterruption;
   /** Rows of SHOW FRONTENDS and SHOW BACKENDS with StarRocks' own columns. */
   readonly before: { readonly frontends: Rows; readonly backends: Rows };
   readonly after: { readonly frontends: Rows; readonly backends: Rows };

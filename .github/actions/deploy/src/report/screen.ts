@@ -1,11 +1,11 @@
 import { causeText, type Diagnosis } from '../diagnose/diagnosis.ts';
 import { withoutNumbers } from '../diagnose/excerpt.ts';
-import { withoutStamp } from '../diagnose/log-lines.ts';
+import { withoutLogPrefix } from '../diagnose/log-lines.ts';
 import type { Review } from '../review/review.ts';
-import { span } from '../verify/time-span.ts';
-import { addressRange } from './address-range.ts';
-import { type Colour, type Style, styled } from './colour.ts';
-import { clientText } from './impact-text.ts';
+import { roughDuration } from '../verify/time-span.ts';
+import { addressRangeText } from './address-range.ts';
+import { type ColourMode, styledText, type TextStyle } from './colour.ts';
+import { clientEffectSentences } from './impact-text.ts';
 import { interruptionText } from './interruption-text.ts';
 import { type MachineState, machineTable } from './machine-table.ts';
 import {
@@ -20,18 +20,18 @@ import {
   withoutRepeatedPlace,
 } from './note.ts';
 import { fitNotes, noteOnScreen } from './note-screen.ts';
-import { phases } from './phases.ts';
+import { planPhases } from './phases.ts';
 import { plannedStep } from './planned-step.ts';
-import { stopsAll } from './question.ts';
+import { stopsWholeCluster } from './question.ts';
 import type { RunReport, WaveReport } from './run-report.ts';
-import { isBad, verdict } from './verdict.ts';
-import { firstLines, hanging, wrapped } from './wrapped.ts';
+import { isFailedOutcome, runVerdict } from './verdict.ts';
+import { firstLines, wrapBehindPrefix, wrapText } from './wrapped.ts';
 
 /** Lines of the smallest terminal, without those that a question and the next prompt take. */
-const LINES = 21;
-const PHASES = 6;
+const SCREEN_LINES = 21;
+const MAX_PHASES = 6;
 
-interface Page {
+interface ScreenContent {
   readonly answer: string;
   /** [] once a step has run. */
   readonly waves: readonly WaveReport[];
@@ -43,46 +43,46 @@ interface Page {
 }
 
 /** Returns a run on one screen of 80 × 24: the answer, what a person has to know, and where to read more. */
-export function screen(report: RunReport, colour: Colour): string {
+export function runScreen(report: RunReport, colour: ColourMode): string {
   const { waves, steps, machines = [] } = report;
   const hasRun = steps.some(({ started }) => started !== null);
   const plan = hasRun || machines.length > 0 ? [] : waves;
-  return rendered(
+  return renderScreen(
     {
-      answer: verdict(report),
+      answer: runVerdict(report),
       waves: plan,
       machines,
-      notes: notesOf(report, plan),
+      notes: runNotes(report, plan),
       more: '--details shows every step, machine and row.',
     },
-    isBad(report.outcome) ? 'red' : 'bold',
+    isFailedOutcome(report.outcome) ? 'red' : 'bold',
     colour,
   );
 }
 
 /** Returns the review of a change on one screen. A review asks no machine. */
-export function reviewScreen({ cluster, headline, ...review }: Review, colour: Colour): string {
+export function reviewScreen({ cluster, headline, ...review }: Review, colour: ColourMode): string {
   const waves = review.waves.map(wave => ({ ...wave, steps: wave.steps.map(plannedStep) }));
   const notes = [
     ...mergedProblemNotes(review.problems),
     ...postponedNotes(review.waiting),
     ...review.dangers.map(warningNote),
-    ...effectsOf(waves),
+    ...effectNotes(waves),
   ];
   const page = { answer: `${cluster}: ${headline}.`, waves, machines: [], notes, more: '' };
-  return rendered(page, review.problems.length > 0 ? 'red' : 'bold', colour);
+  return renderScreen(page, review.problems.length > 0 ? 'red' : 'bold', colour);
 }
 
-const effectsOf = (waves: readonly WaveReport[]): Note[] => {
+const effectNotes = (waves: readonly WaveReport[]): Note[] => {
   const failures = [...new Set(waves.flatMap(({ impact }) => impact?.next_failure ?? []))];
   // The sentence of one wave may be a part of another wave's sentence. Only the longer one stays.
   const isPart = (text: string) => (other: string) =>
     other !== text && other.toLowerCase().includes(text.toLowerCase().replace(/\.$/, ''));
-  return [...failures.filter(text => !failures.some(isPart(text))), ...clientText(waves)].map(warningNote);
+  return [...failures.filter(text => !failures.some(isPart(text))), ...clientEffectSentences(waves)].map(warningNote);
 };
 
 /** The first cause of each node is the most likely one. */
-const mostLikely = (all: RunReport['diagnoses']): RunReport['diagnoses'] =>
+const mostLikelyCauses = (all: RunReport['diagnoses']): RunReport['diagnoses'] =>
   all.filter(({ node }, at) => all.findIndex(other => other.node === node) === at);
 
 /** The screen names only the machine, and no code. For a whole machine, the message itself says what was seen. */
@@ -91,15 +91,15 @@ function briefCause(diagnosis: Diagnosis): Note {
   const note = { ...diagnosisNote(diagnosis), places: [host], code: null };
   return service === undefined
     ? { ...note, message: causeText(diagnosis), detail: [] }
-    : { ...note, detail: note.detail.map(withoutStamp) };
+    : { ...note, detail: note.detail.map(withoutLogPrefix) };
 }
 
 const UNCOMMITTED = 'This change is in no commit: the next deploy from main takes it back.';
 
-function notesOf(report: RunReport, plan: readonly WaveReport[]): Note[] {
+function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
   const { diagnoses, findings, headline, waiting = [], machines } = report;
   // Nodes share a note only if the same was seen of them.
-  const causes = mergeNotes(mostLikely(diagnoses).map(briefCause), ({ detail }) => withoutNumbers(detail.join()));
+  const causes = mergeNotes(mostLikelyCauses(diagnoses).map(briefCause), ({ detail }) => withoutNumbers(detail.join()));
   const diagnosed = new Set(causes.flatMap(({ places }) => places));
   const isDiagnosed = (host: string | null): boolean => host !== null && diagnosed.has(host);
   // A lost majority, or the stop of all FEs, already explains why no FE leads.
@@ -120,22 +120,26 @@ function notesOf(report: RunReport, plan: readonly WaveReport[]): Note[] {
     ...postponedNotes(waiting.filter(({ host }) => !isDiagnosed(host))),
     ...report.dangers.map(warningNote),
     // The question before a stop of the whole cluster names its effects.
-    ...(stopsAll(report) ? [] : effectsOf(plan)),
+    ...(stopsWholeCluster(report) ? [] : effectNotes(plan)),
     ...deviations.filter(({ severity }) => severity === 'warning'),
     ...(report.interruption === undefined ? [] : [noticeNote(interruptionText(report.interruption))]),
     ...report.advice.map(noticeNote),
   ];
 }
 
-function rendered({ answer, waves, machines, notes, more }: Page, style: Style, colour: Colour): string {
-  const paint = (one: Style, text: string) => styled(colour, one, text);
+function renderScreen(
+  { answer, waves, machines, notes, more }: ScreenContent,
+  style: TextStyle,
+  colour: ColourMode,
+): string {
+  const paint = (one: TextStyle, text: string) => styledText(colour, one, text);
   // Each part is cut, so that it cannot push the next ones off the screen.
   const fixed = [
-    firstLines(4, wrapped(`${answer}${timeOf(waves)}`, 0)).map(line => paint(style, line)),
-    firstLines(PHASES + 2, phaseLines(waves)),
+    firstLines(4, wrapText(`${answer}${durationSentence(waves)}`, 0)).map(line => paint(style, line)),
+    firstLines(MAX_PHASES + 2, phaseLines(waves)),
     machines.length === 0 ? [] : firstLines(12, machineTable(machines, paint)),
   ].filter(lines => lines.length > 0);
-  const room = LINES - fixed.flat().length - fixed.length - 2;
+  const room = SCREEN_LINES - fixed.flat().length - fixed.length - 2;
   const shown = fitNotes(
     notes.map(note => noteOnScreen(note, colour)),
     room,
@@ -148,21 +152,21 @@ function rendered({ answer, waves, machines, notes, more }: Page, style: Style, 
 }
 
 function phaseLines(waves: readonly WaveReport[]): string[] {
-  const all = phases(waves);
-  const lines = all.slice(0, PHASES).flatMap(({ what, hosts }, at) => {
-    const where = hosts.length < 2 ? '' : `: ${addressRange(hosts)}`;
-    return hanging(`  ${at + 1}. `, `${what}${where}`);
+  const all = planPhases(waves);
+  const lines = all.slice(0, MAX_PHASES).flatMap(({ title: what, hosts }, at) => {
+    const where = hosts.length < 2 ? '' : `: ${addressRangeText(hosts)}`;
+    return wrapBehindPrefix(`  ${at + 1}. `, `${what}${where}`);
   });
-  return all.length > PHASES ? [...lines, `  … and ${all.length - PHASES} more`] : lines;
+  return all.length > MAX_PHASES ? [...lines, `  … and ${all.length - MAX_PHASES} more`] : lines;
 }
 
 /** Uploads and pulls are not included: nobody can predict their time. */
-function timeOf(waves: readonly WaveReport[]): string {
-  const all = phases(waves);
+function durationSentence(waves: readonly WaveReport[]): string {
+  const all = planPhases(waves);
   if (all.length === 0) return '';
   const seconds = all.map(phase => phase.seconds);
   // A step without an estimate makes the sum unknown.
   if (seconds.includes(null)) return '';
   const sum = seconds.reduce<number>((all, one) => all + (one ?? 0), 0);
-  return ` Takes about ${span(Math.ceil(sum / 10) * 10)}.`;
+  return ` Takes about ${roughDuration(Math.ceil(sum / 10) * 10)}.`;
 }

@@ -3,69 +3,82 @@ import type { Problem } from '../error.ts';
 import { groupBy } from '../group-by.ts';
 import type { Deviation } from '../verify/deviation.ts';
 import { addressCell } from './address-range.ts';
-import { failure } from './failure-lead.ts';
+import { failureSections } from './failure-lead.ts';
 import { interruptionText } from './interruption-text.ts';
-import { keyColumns } from './key-columns.ts';
+import { healthColumns } from './key-columns.ts';
 import {
-  alerts,
-  block,
-  escaped,
-  head,
+  alertBox,
+  escapeMarkdown,
+  JOB_SUMMARY_LIMIT,
+  markdownHeader,
+  markdownPage,
+  markdownRow,
   NO_SECTION,
-  page,
-  row,
+  type PageSection,
   runLink,
-  type Section,
-  SUMMARY_LIMIT,
+  wholeSection,
 } from './markdown.ts';
 import { problemNote } from './note.ts';
 import { noteAsListItem, postponedBox } from './note-markdown.ts';
 import { phaseTable } from './phase-table.ts';
-import { rowTable } from './row-table.ts';
+import { rowChangesTable } from './row-table.ts';
 import type { HostOutcome, RunReport, StepOutcome } from './run-report.ts';
-import { failureTitle, hostWord, isBad, took, verdict } from './verdict.ts';
+import { failureTitle, hostOutcomeText, isFailedOutcome, runVerdict, stepDurationText } from './verdict.ts';
 
 /**
  * Returns the run as GitHub markdown: the verdict, the reasons, the steps, the hosts, and the FE and BE tables.
  * @param limit in bytes; longer text is cut between lines, with a note
  */
-export function summary(report: RunReport, limit = SUMMARY_LIMIT): string {
-  const bad = isBad(report.outcome);
+export function jobSummary(report: RunReport, limit = JOB_SUMMARY_LIMIT): string {
+  const bad = isFailedOutcome(report.outcome);
   const sections = [
-    block(0, [`## ${markOf(report)} ${escaped(bad ? failureTitle(report) : verdict(report))}`, '']),
-    block(0, report.why === null ? [] : [`By ${escaped(report.actor ?? 'somebody')}: ${escaped(report.why)}`, '']),
-    ...(bad ? failure(report) : []),
-    block(1, report.interruption === undefined ? [] : [escaped(interruptionText(report.interruption)), '']),
-    postponedBox(2, report.waiting),
-    alerts('WARNING', 3, report.dangers),
-    ...(bad ? [] : [problems(report.problems), diagnoses(report.diagnoses), findings(report.findings)]),
-    phaseTable(report.waves, report.steps),
-    ...(bad ? [folded(plural(report.findings.length, 'finding'), findings(report.findings))] : []),
-    rowTable(report.rows),
-    hosts(report),
-    steps(report),
-    rows('SHOW FRONTENDS', 7, report.frontends, bad),
-    rows('SHOW BACKENDS', 8, report.backends, bad),
-    rows('SHOW COMPUTE NODES', 8, report.compute_nodes ?? [], bad),
-    rows('For clients', 8, report.proxies ?? [], bad),
-    rows('Monitoring', 8, report.tools ?? [], bad),
-    block(
-      6,
-      report.advice.flatMap(one => [escaped(one), '']),
+    wholeSection(0, [
+      `## ${headingEmoji(report)} ${escapeMarkdown(bad ? failureTitle(report) : runVerdict(report))}`,
+      '',
+    ]),
+    wholeSection(
+      0,
+      report.why === null
+        ? []
+        : [`By ${escapeMarkdown(report.actor ?? 'somebody')}: ${escapeMarkdown(report.why)}`, ''],
     ),
-    block(1, footer(report)),
+    ...(bad ? failureSections(report) : []),
+    wholeSection(
+      1,
+      report.interruption === undefined ? [] : [escapeMarkdown(interruptionText(report.interruption)), ''],
+    ),
+    postponedBox(2, report.waiting),
+    alertBox('WARNING', 3, report.dangers),
+    ...(bad
+      ? []
+      : [problemsSection(report.problems), diagnosesSection(report.diagnoses), findingsSection(report.findings)]),
+    phaseTable(report.waves, report.steps),
+    ...(bad ? [folded(plural(report.findings.length, 'finding'), findingsSection(report.findings))] : []),
+    rowChangesTable(report.rows),
+    hostsSection(report),
+    stepsSection(report),
+    nodeRowsSection('SHOW FRONTENDS', 7, report.frontends, bad),
+    nodeRowsSection('SHOW BACKENDS', 8, report.backends, bad),
+    nodeRowsSection('SHOW COMPUTE NODES', 8, report.compute_nodes ?? [], bad),
+    nodeRowsSection('For clients', 8, report.proxies ?? [], bad),
+    nodeRowsSection('Monitoring', 8, report.tools ?? [], bad),
+    wholeSection(
+      6,
+      report.advice.flatMap(one => [escapeMarkdown(one), '']),
+    ),
+    wholeSection(1, footer(report)),
   ];
-  return page(sections, limit, 'the log of this step has all');
+  return markdownPage(sections, limit, 'the log of this step has all');
 }
 
 /** Returns the emoji of the heading. A plan gets 📝, as in the comment on a pull request. */
-function markOf({ outcome, waiting, steps }: RunReport): string {
-  if (isBad(outcome)) return '❌';
+function headingEmoji({ outcome, waiting, steps }: RunReport): string {
+  if (isFailedOutcome(outcome)) return '❌';
   if (waiting !== undefined) return '⏸️';
   return outcome === 'differs' && steps.some(step => step.outcome === 'planned') ? '📝' : '✅';
 }
 
-const folded = (title: string, section: Section): Section =>
+const folded = (title: string, section: PageSection): PageSection =>
   section.body.length === 0
     ? NO_SECTION
     : {
@@ -79,45 +92,56 @@ const folded = (title: string, section: Section): Section =>
         after: ['', '</details>', ''],
       };
 
-function list(rank: number, lines: string, title: string, body: readonly string[]): Section {
+function listSection(rank: number, lines: string, title: string, body: readonly string[]): PageSection {
   return body.length === 0 ? NO_SECTION : { rank, lines, before: [`### ${title}`, ''], body, after: [''] };
 }
 
-function table(rank: number, lines: string, title: string, names: readonly string[], body: readonly string[]): Section {
+function tableSection(
+  rank: number,
+  lines: string,
+  title: string,
+  names: readonly string[],
+  body: readonly string[],
+): PageSection {
   if (body.length === 0) return NO_SECTION;
-  return { rank, lines, before: [`### ${title}`, '', ...head(names)], body, after: [''] };
+  return { rank, lines, before: [`### ${title}`, '', ...markdownHeader(names)], body, after: [''] };
 }
 
-const problems = (all: readonly Problem[]): Section =>
-  list(2, 'problems', 'Problems', all.map(problemNote).map(noteAsListItem));
+const problemsSection = (all: readonly Problem[]): PageSection =>
+  listSection(2, 'problems', 'Problems', all.map(problemNote).map(noteAsListItem));
 
-const findings = (all: readonly Deviation[]): Section =>
-  table(
+const findingsSection = (all: readonly Deviation[]): PageSection =>
+  tableSection(
     4,
     'findings',
     'Differences from cluster.yaml',
     ['Node', 'Kind', 'Expected', 'Found', 'What to do'],
     all.map(({ node, kind, severity, expected, found, hint }) =>
-      row([
-        escaped(node ?? 'cluster'),
+      markdownRow([
+        escapeMarkdown(node ?? 'cluster'),
         severity === 'warning' ? `${kind} (warning)` : kind,
-        ...[expected, found, hint].map(escaped),
+        ...[expected, found, hint].map(escapeMarkdown),
       ]),
     ),
   );
 
-const diagnoses = (all: RunReport['diagnoses']): Section =>
-  table(
+const diagnosesSection = (all: RunReport['diagnoses']): PageSection =>
+  tableSection(
     3,
     'diagnoses',
     'Most likely causes',
     ['Node', 'Seen', 'Cause', 'What to do'],
     all.map(({ node, code, seen, cause, todo }) =>
-      row([`${escaped(node)}<br>\`${code}\``, escaped(seen), escaped(cause), `**${escaped(todo)}**`]),
+      markdownRow([
+        `${escapeMarkdown(node)}<br>\`${code}\``,
+        escapeMarkdown(seen),
+        escapeMarkdown(cause),
+        `**${escapeMarkdown(todo)}**`,
+      ]),
     ),
   );
 
-const hostMark: Record<HostOutcome, string> = {
+const HOST_EMOJIS: Record<HostOutcome, string> = {
   applied: '✅',
   unchanged: '➖',
   failed: '❌',
@@ -127,20 +151,20 @@ const hostMark: Record<HostOutcome, string> = {
 };
 
 /** Hosts with the same outcome share a row. */
-function hosts({ hosts: all }: RunReport): Section {
+function hostsSection({ hosts: all }: RunReport): PageSection {
   const groups = groupBy(all, ({ outcome, services, why }) => JSON.stringify([outcome, services, why]));
   const body = [...groups.values()].map(([{ address, outcome, services, why }, ...others]) =>
-    row([
+    markdownRow([
       addressCell([address, ...others.map(host => host.address)]),
-      `${hostMark[outcome]} ${hostWord(outcome)}`,
-      services.map(escaped).join(', '),
-      escaped(why),
+      `${HOST_EMOJIS[outcome]} ${hostOutcomeText(outcome)}`,
+      services.map(escapeMarkdown).join(', '),
+      escapeMarkdown(why),
     ]),
   );
-  return folded(plural(all.length, 'host'), table(5, 'hosts', '', ['Host', 'Outcome', 'Services', 'Why'], body));
+  return folded(plural(all.length, 'host'), tableSection(5, 'hosts', '', ['Host', 'Outcome', 'Services', 'Why'], body));
 }
 
-const stepMark: Record<StepOutcome, string> = {
+const STEP_LABELS: Record<StepOutcome, string> = {
   planned: '📝 planned',
   running: '⏳ running',
   done: '✅ done',
@@ -148,23 +172,29 @@ const stepMark: Record<StepOutcome, string> = {
   'not-begun': '⏹️ not begun',
 };
 
-const steps = ({ steps: all }: RunReport): Section =>
+const stepsSection = ({ steps: all }: RunReport): PageSection =>
   folded(
     `${plural(all.length, 'step')}, with reasons and times`,
-    table(
+    tableSection(
       6,
       'steps',
       '',
       ['#', 'Step', 'Why', 'Outcome', 'Took'],
       all.map((step, at) =>
-        row([String(at + 1), escaped(step.title), escaped(step.reason), stepMark[step.outcome], took(step)]),
+        markdownRow([
+          String(at + 1),
+          escapeMarkdown(step.title),
+          escapeMarkdown(step.reason),
+          STEP_LABELS[step.outcome],
+          stepDurationText(step),
+        ]),
       ),
     ),
   );
 
-function rows(statement: string, rank: number, all: RunReport['frontends'], closed: boolean): Section {
+function nodeRowsSection(statement: string, rank: number, all: RunReport['frontends'], closed: boolean): PageSection {
   if (all.length === 0) return NO_SECTION;
-  const names = keyColumns(all);
+  const names = healthColumns(all);
   return {
     rank,
     lines: `rows of ${statement}`,
@@ -172,20 +202,20 @@ function rows(statement: string, rank: number, all: RunReport['frontends'], clos
       closed ? '<details>' : '<details open>',
       `<summary>${statement}</summary>`,
       '',
-      ...head(names.map(escaped)),
+      ...markdownHeader(names.map(escapeMarkdown)),
     ],
-    body: all.map(one => row(names.map(name => escaped(one[name] ?? '')))),
+    body: all.map(one => markdownRow(names.map(name => escapeMarkdown(one[name] ?? '')))),
     after: ['', '</details>', ''],
   };
 }
 
 function footer({ mode, version, commit, run, plan_digest, counters }: RunReport): string[] {
   const facts = [
-    escaped(`${mode} of StarRocks ${version}`),
-    commit === null ? null : escaped(`commit ${commit}`),
+    escapeMarkdown(`${mode} of StarRocks ${version}`),
+    commit === null ? null : escapeMarkdown(`commit ${commit}`),
     run === null ? null : `run ${runLink(run)}`,
-    plan_digest === null ? null : escaped(`plan ${plan_digest}`),
-    ...Object.entries(counters).map(([name, count]) => escaped(`${count} ${name}`)),
+    plan_digest === null ? null : escapeMarkdown(`plan ${plan_digest}`),
+    ...Object.entries(counters).map(([name, count]) => escapeMarkdown(`${count} ${name}`)),
   ];
   return [`<sub>${facts.filter(fact => fact !== null).join(' · ')}</sub>`];
 }

@@ -1,18 +1,18 @@
-import { visible } from '../safe-text/visible.ts';
-import { type Colour, type Style, styled } from './colour.ts';
-import { bars } from './gantt.ts';
-import { clientText, impactText } from './impact-text.ts';
+import { visibleText } from '../safe-text/visible.ts';
+import { type ColourMode, styledText, type TextStyle } from './colour.ts';
+import { timelineLines } from './gantt.ts';
+import { clientEffectSentences, impactClauses } from './impact-text.ts';
 import { interruptionText } from './interruption-text.ts';
 import { machineTable } from './machine-table.ts';
-import { ALL, nodeTable, type Room } from './node-table.ts';
+import { nodeTable, type TableRoom, UNLIMITED_ROOM } from './node-table.ts';
 import { deviationNote, diagnosisNote, type Note, postponedNotes, problemNote, warningNote } from './note.ts';
 import { noteInLog } from './note-log.ts';
-import { restOfRows } from './row-table.ts';
+import { unchangedRowsText } from './row-table.ts';
 import type { HostOutcome, RunReport, StepOutcome } from './run-report.ts';
-import { mysqlTable, padded, width } from './table.ts';
-import { hostWord, isBad, took, verdict } from './verdict.ts';
+import { mysqlTable, padToWidth, textWidth } from './table.ts';
+import { hostOutcomeText, isFailedOutcome, runVerdict, stepDurationText } from './verdict.ts';
 
-const hostStyle: Record<HostOutcome, Style> = {
+const HOST_STYLES: Record<HostOutcome, TextStyle> = {
   applied: 'green',
   unchanged: 'dim',
   failed: 'red',
@@ -21,7 +21,7 @@ const hostStyle: Record<HostOutcome, Style> = {
   planned: 'cyan',
 };
 
-const stepStyle: Record<StepOutcome, Style> = {
+const STEP_STYLES: Record<StepOutcome, TextStyle> = {
   planned: 'cyan',
   running: 'cyan',
   done: 'green',
@@ -30,16 +30,16 @@ const stepStyle: Record<StepOutcome, Style> = {
 };
 
 /** Returns the run as plain text for a terminal or a log. Each line about a host starts with its address. */
-export function terminal(report: RunReport, colour: Colour, room: Room = ALL): string {
-  const paint = (style: Style, text: string) => styled(colour, style, text);
+export function runLog(report: RunReport, colour: ColourMode, room: TableRoom = UNLIMITED_ROOM): string {
+  const paint = (style: TextStyle, text: string) => styledText(colour, style, text);
   const logged = (notes: readonly Note[]) => notes.map(note => noteInLog(note, colour));
   const blocks = [
     report.steps.map(step => {
-      const time = took(step);
-      const outcome = paint(stepStyle[step.outcome], padded(step.outcome.replace('-', ' '), 9));
-      return `${outcome} ${visible(step.title)}${time === '' ? '' : ` (${time})`}: ${visible(step.reason)}`;
+      const time = stepDurationText(step);
+      const outcome = paint(STEP_STYLES[step.outcome], padToWidth(step.outcome.replace('-', ' '), 9));
+      return `${outcome} ${visibleText(step.title)}${time === '' ? '' : ` (${time})`}: ${visibleText(step.reason)}`;
     }),
-    bars(report.timeline),
+    timelineLines(report.timeline),
     report.timeline.length > 0 ? impactLines(report) : [],
     report.timeline.length > 0 ? clientLines(report) : [],
     report.timeline.length > 0 ? rowLines(report) : [],
@@ -57,10 +57,10 @@ export function terminal(report: RunReport, colour: Colour, room: Room = ALL): s
     logged(report.diagnoses.map(diagnosisNote)),
     logged(postponedNotes(report.waiting)),
     logged(report.problems.map(problemNote)),
-    report.advice.map(one => paint('dim', visible(one))),
+    report.advice.map(one => paint('dim', visibleText(one))),
     [
-      ...(report.interruption === undefined ? [] : [visible(interruptionText(report.interruption))]),
-      paint(isBad(report.outcome) ? 'red' : 'green', visible(verdict(report))),
+      ...(report.interruption === undefined ? [] : [visibleText(interruptionText(report.interruption))]),
+      paint(isFailedOutcome(report.outcome) ? 'red' : 'green', visibleText(runVerdict(report))),
     ],
   ];
   return `${blocks
@@ -71,19 +71,19 @@ export function terminal(report: RunReport, colour: Colour, room: Room = ALL): s
 
 const impactLines = ({ waves }: RunReport): string[] => {
   const lines = waves.flatMap(({ title, impact }) => {
-    const told = impactText(impact);
+    const told = impactClauses(impact);
     return told.length === 0 ? [] : [`${title}: ${told.join('; ')}`];
   });
-  const shown = lines.slice(0, WAVES).map(visible);
+  const shown = lines.slice(0, MAX_WAVES).map(visibleText);
   if (lines.length === 0) return [];
-  const more = lines.length > WAVES ? [`and ${lines.length - WAVES} waves more like these`] : [];
+  const more = lines.length > MAX_WAVES ? [`and ${lines.length - MAX_WAVES} waves more like these`] : [];
   return ['Down during each step, and what is left:', ...shown, ...more];
 };
 
-const WAVES = 12;
+const MAX_WAVES = 12;
 
 function clientLines({ waves }: RunReport): string[] {
-  const noticed = clientText(waves).map(visible);
+  const noticed = clientEffectSentences(waves).map(visibleText);
   return noticed.length === 0 ? [] : ['Clients notice this:', ...noticed];
 }
 
@@ -91,14 +91,14 @@ function clientLines({ waves }: RunReport): string[] {
 function rowLines({ rows }: RunReport): string[] {
   if (rows === null) return [];
   const changes = rows.changes.map(({ row, before, after }) => `${row}: ${before ?? 'no row'} → ${after ?? 'no row'}`);
-  return ['Rows of the cluster, before and after:', ...changes.map(visible), restOfRows(rows)];
+  return ['Rows of the cluster, before and after:', ...changes.map(visibleText), unchangedRowsText(rows)];
 }
 
-function hostLines({ hosts }: RunReport, paint: (style: Style, text: string) => string): string[] {
-  const longest = Math.max(0, ...hosts.map(host => width(visible(host.address))));
+function hostLines({ hosts }: RunReport, paint: (style: TextStyle, text: string) => string): string[] {
+  const longest = Math.max(0, ...hosts.map(host => textWidth(visibleText(host.address))));
   return hosts.map(({ address, outcome, services, why }) => {
-    const word = paint(hostStyle[outcome], padded(hostWord(outcome), 14));
-    const rest = [services.join(', '), why].filter(part => part !== '').map(visible);
-    return `${padded(visible(address), longest)}  ${word} ${rest.join(': ')}`.trimEnd();
+    const word = paint(HOST_STYLES[outcome], padToWidth(hostOutcomeText(outcome), 14));
+    const rest = [services.join(', '), why].filter(part => part !== '').map(visibleText);
+    return `${padToWidth(visibleText(address), longest)}  ${word} ${rest.join(': ')}`.trimEnd();
   });
 }

@@ -1,8 +1,8 @@
 import type { Review } from '../review/review.ts';
-import { comment } from './comment.ts';
-import { escaped, fenced, TEXT_LIMIT } from './markdown.ts';
+import { planComment } from './comment.ts';
+import { codeFence, escapeMarkdown, GITHUB_TEXT_LIMIT } from './markdown.ts';
 
-export interface UpdateText {
+export interface UpdateDetails {
   readonly from: string;
   readonly to: string;
   /** The changelog between the two releases. */
@@ -16,10 +16,19 @@ export interface UpdateText {
   readonly base: string;
 }
 
-export const updateTitle = (to: string): string => `Update starrocks-ha to ${to}`;
+export const updatePullRequestTitle = (to: string): string => `Update starrocks-ha to ${to}`;
 
 /** Renders the pull request of an update: what is new, what a person has to do, and what a deploy of it would restart. */
-export function updateText({ from, to, notes, source, checked, patches, reviews, base }: UpdateText): string {
+export function updatePullRequestBody({
+  from,
+  to,
+  notes,
+  source,
+  checked,
+  patches,
+  reviews,
+  base,
+}: UpdateDetails): string {
   const byHand =
     patches.length === 0
       ? []
@@ -28,21 +37,21 @@ export function updateText({ from, to, notes, source, checked, patches, reviews,
           '',
           'GitHub does not let a workflow change workflows. Commit these lines to this branch:',
           '',
-          ...patches.flatMap(patch => [...fenced(patch.split('\n'), 'diff'), '']),
+          ...patches.flatMap(patch => [...codeFence(patch.split('\n'), 'diff'), '']),
         ];
   const head = [
     `This updates the program that deploys this repository from ${from} to ${to}. What a deploy of it does:`,
     '',
-    ...reviews.map(({ cluster, headline }) => `- ${escaped(cluster)}: **${escaped(headline)}**`),
+    ...reviews.map(({ cluster, headline }) => `- ${escapeMarkdown(cluster)}: **${escapeMarkdown(headline)}**`),
     '',
     'Its workflow runs wait until somebody approves them, because a workflow has opened this pull request.',
     '',
-    `<sub>From ${escaped(source)}: ${escaped(checked)}.</sub>`,
+    `<sub>From ${escapeMarkdown(source)}: ${escapeMarkdown(checked)}.</sub>`,
     '',
     ...(notes === '' ? [] : [notes.replace(/^## /gm, '### '), '']),
     ...byHand,
     '',
   ].join('\n');
-  const room = Math.floor((TEXT_LIMIT - Buffer.byteLength(head)) / reviews.length);
-  return [head, ...reviews.map(review => comment(review, { commit: '', base }, room))].join('');
+  const room = Math.floor((GITHUB_TEXT_LIMIT - Buffer.byteLength(head)) / reviews.length);
+  return [head, ...reviews.map(review => planComment(review, { commit: '', base }, room))].join('');
 }

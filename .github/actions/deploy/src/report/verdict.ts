@@ -1,16 +1,16 @@
-import { capital } from '#compiler/diagnostics/capital.ts';
-import { plural, someNames } from '#compiler/diagnostics/counted.ts';
+import { capitalize } from '#compiler/diagnostics/capital.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/counted.ts';
 import { causeText } from '../diagnose/diagnosis.ts';
 import type { Problem } from '../error.ts';
 import { VERBS } from '../verbs.ts';
 import { isLateBackup } from '../verify/backups.ts';
-import { addressAt } from './address-in-text.ts';
-import { addressRange } from './address-range.ts';
+import { indexOfAddress } from './address-in-text.ts';
+import { addressRangeText } from './address-range.ts';
 import { isLeaderUnknown, type MachineState, nodeCounts } from './machine-table.ts';
 import { deviationNote, placesText } from './note.ts';
 import type { HostOutcome, RunOutcome, RunReport } from './run-report.ts';
 
-const hostWords: Record<HostOutcome, string> = {
+const HOST_OUTCOME_TEXTS: Record<HostOutcome, string> = {
   applied: 'applied',
   unchanged: 'unchanged',
   failed: 'failed',
@@ -19,41 +19,42 @@ const hostWords: Record<HostOutcome, string> = {
   planned: 'to be changed',
 };
 
-export const hostWord = (outcome: HostOutcome): string => hostWords[outcome];
+export const hostOutcomeText = (outcome: HostOutcome): string => HOST_OUTCOME_TEXTS[outcome];
 
 /** Whether a deploy would do its steps and then fail. In any other plan that is refused, no host is to be changed. */
-export const wouldDoTheRest = ({ outcome, hosts }: Pick<RunReport, 'outcome' | 'hosts'>): boolean =>
+export const wouldDeployPartly = ({ outcome, hosts }: Pick<RunReport, 'outcome' | 'hosts'>): boolean =>
   outcome === 'refused' && hosts.some(host => host.outcome === 'planned');
 
 /** Whether a problem says that a machine does not answer, which does not keep a run from the others. */
-export const isUnreached = ({ step }: Problem): boolean => step === 'connect' || step === 'observe';
+export const isUnreachedHostProblem = ({ step }: Problem): boolean => step === 'connect' || step === 'observe';
 
 /** Whether a plan only lacks machines that do not answer: a deploy changes all others. */
-const goesOnWithout = ({ steps, problems }: RunReport): boolean =>
+const lacksOnlyUnreachedHosts = ({ steps, problems }: RunReport): boolean =>
   steps.length > 0 &&
   steps.every(({ outcome }) => outcome === 'planned') &&
   problems.length > 0 &&
-  problems.every(problem => problem.host !== null && isUnreached(problem));
+  problems.every(problem => problem.host !== null && isUnreachedHostProblem(problem));
 
 /** Whether the job of a workflow fails. No deploy begins after a failed plan, so one that can do most things passes. */
-export const failsItsJob = (report: RunReport): boolean =>
-  report.undone === true || (isBad(report.outcome) && !(VERBS[report.mode].isPreview && wouldDoTheRest(report)));
+export const failsWorkflowJob = (report: RunReport): boolean =>
+  report.undone === true ||
+  (isFailedOutcome(report.outcome) && !(VERBS[report.mode].isPreview && wouldDeployPartly(report)));
 
 /** Whether the run changed something, or found something that a deploy would do now. */
 export const hasChanges = (report: RunReport): boolean => {
   const { outcome, steps, findings, waiting = [] } = report;
   return (
     outcome === 'changed' ||
-    wouldDoTheRest(report) ||
+    wouldDeployPartly(report) ||
     (outcome === 'differs' &&
       (waiting.length === 0 || steps.length > 0 || findings.some(({ severity }) => severity === 'error')))
   );
 };
 
-export const isBad = (outcome: RunOutcome): boolean => outcome === 'failed' || outcome === 'refused';
+export const isFailedOutcome = (outcome: RunOutcome): boolean => outcome === 'failed' || outcome === 'refused';
 
 /** Returns the run in one sentence, with which every page about it begins. */
-export function verdict(report: RunReport): string {
+export function runVerdict(report: RunReport): string {
   const { cluster, outcome, mode, headline } = report;
   const others = othersDiffer(report);
   const nodes = nodesOf(report);
@@ -64,20 +65,21 @@ export function verdict(report: RunReport): string {
     case 'converged':
     case 'unchanged':
       return others === ''
-        ? `${cluster} is as declared. ${capital(nodes.text)}`
+        ? `${cluster} is as declared. ${capitalize(nodes.text)}`
         : `${cluster}: nothing to do on the chosen hosts. ${others}`;
     case 'changed':
       return others === ''
-        ? `${cluster} changed on ${changed} and is as declared. ${capital(nodes.text)}`
+        ? `${cluster} changed on ${changed} and is as declared. ${capitalize(nodes.text)}`
         : `${cluster} changed on ${changed}, which are now as declared. ${others}`;
     case 'differs': {
       if (VERBS[mode].kind === 'observe') return `${cluster}: ${nodes.text} ${notDeployed(report)}`.trimEnd();
-      if (report.steps.some(step => step.outcome === 'done')) return `${cluster} changed on ${changed}.${left(report)}`;
-      const does = headline ?? (left(report) === '' ? because(report) : 'nothing can be done now');
-      return `${cluster}: ${does.replace(/\.$/, '')}.${left(report)}`;
+      if (report.steps.some(step => step.outcome === 'done'))
+        return `${cluster} changed on ${changed}.${postponedText(report)}`;
+      const does = headline ?? (postponedText(report) === '' ? firstReason(report) : 'nothing can be done now');
+      return `${cluster}: ${does.replace(/\.$/, '')}.${postponedText(report)}`;
     }
     case 'draining':
-      return `${cluster} is as declared except for ${drains(report)}; a later run finishes that.`;
+      return `${cluster} is as declared except for ${drainingText(report)}; a later run finishes that.`;
     case 'superseded':
       return `${cluster} was not changed: main has a newer commit than the approved one, and the run of that commit deploys it.`;
     case 'locked':
@@ -86,12 +88,12 @@ export function verdict(report: RunReport): string {
     case 'failed':
       // The notes about each machine say why its nodes do not run.
       return VERBS[mode].kind === 'observe' && !nodes.allRun
-        ? `${cluster}: ${leaderless(report)}${nodes.text}`
-        : `${failureTitle(report)}: ${because(report, failureTitle(report))}`;
+        ? `${cluster}: ${noLeaderText(report)}${nodes.text}`
+        : `${failureTitle(report)}: ${firstReason(report, failureTitle(report))}`;
   }
 }
 
-function leaderless({ frontends, machines = [] }: RunReport): string {
+function noLeaderText({ frontends, machines = [] }: RunReport): string {
   if (frontends.length > 0) return '';
   return isLeaderUnknown(machines.map(({ fe }) => fe)) ? 'it is not known whether an FE leads. ' : 'no FE leads. ';
 }
@@ -100,7 +102,7 @@ function leaderless({ frontends, machines = [] }: RunReport): string {
 export function failureTitle(report: RunReport): string {
   const { cluster, mode, outcome, problems, findings, headline } = report;
   const host = problems[0]?.host ?? findings.find(({ severity }) => severity === 'error')?.node ?? null;
-  if (wouldDoTheRest(report) || goesOnWithout(report))
+  if (wouldDeployPartly(report) || lacksOnlyUnreachedHosts(report))
     return `${cluster}: ${headline ?? 'a deploy does everything else'}, and then fails on ${host}`;
   if (outcome === 'refused')
     return `${cluster}: ${VERBS[mode].isPreview ? 'a deploy would be' : mode} refused, nothing was changed`;
@@ -129,7 +131,7 @@ function nodesOf({ machines, frontends, backends, compute_nodes = [] }: RunRepor
   const texts = there.map(({ kind, all, alive }) => `${isWhole ? '' : `${alive} of `}${plural(all, kind)}`);
   if (texts.length === 0) return { allRun: true, text: 'no node is deployed.' };
   const down = machines?.filter(isDown).map(({ address }) => address) ?? [];
-  const where = down.length === 0 || down.length === machines?.length ? '' : `, none on ${addressRange(down)}`;
+  const where = down.length === 0 || down.length === machines?.length ? '' : `, none on ${addressRangeText(down)}`;
   const all = texts.join(', ').replace(/, ([^,]*)$/, ' and $1');
   const having = (state: 'slow' | 'unknown'): string[] =>
     machines
@@ -137,7 +139,7 @@ function nodesOf({ machines, frontends, backends, compute_nodes = [] }: RunRepor
       .map(({ address }) => address) ?? [];
   // Nodes in an unknown state may be running, so the count is of those that answer.
   const verb = having('unknown').length > 0 ? 'answer' : 'run';
-  const slow = having('slow').length > 0 ? ` Slow to answer: ${addressRange(having('slow'))}.` : '';
+  const slow = having('slow').length > 0 ? ` Slow to answer: ${addressRangeText(having('slow'))}.` : '';
   return { allRun: isWhole && slow === '', text: `${isWhole ? 'all ' : ''}${all} ${verb}${where}.${slow}` };
 }
 
@@ -150,12 +152,12 @@ const isDown = (machine: MachineState): boolean =>
 function notDeployed(report: RunReport): string {
   // An approval leaves out steps that only support others, and these may be all that is left.
   const count = report.approval?.steps.length || report.steps.length;
-  if (count === 0) return left(report).trimStart();
+  if (count === 0) return postponedText(report).trimStart();
   return `${plural(count, 'change is', 'changes are')} not deployed: npm run plan`;
 }
 
 /** Says how much is left for a later run, and the first reason; '' if nothing is. */
-function left({ waiting = [] }: RunReport): string {
+function postponedText({ waiting = [] }: RunReport): string {
   const [first] = waiting;
   if (first === undefined) return '';
   const count = plural(waiting.length, 'change is', 'changes are');
@@ -165,10 +167,10 @@ function left({ waiting = [] }: RunReport): string {
 /** After a run for some hosts: says which others still differ; '' if none do. */
 function othersDiffer({ elsewhere = [] }: RunReport): string {
   if (elsewhere.length === 0) return '';
-  return `Not yet as declared: ${someNames(elsewhere, NAMED)}. A deploy without --hosts and --service changes them.`;
+  return `Not yet as declared: ${abbreviateList(elsewhere, MAX_NAMED_HOSTS)}. A deploy without --hosts and --service changes them.`;
 }
 
-const NAMED = 5;
+const MAX_NAMED_HOSTS = 5;
 
 /** These modes do one task and do not check the rest of the cluster. Returns null for all other modes. */
 function handVerdict({
@@ -183,7 +185,7 @@ function handVerdict({
   todo,
   headline,
 }: RunReport): string | null {
-  if (isBad(outcome)) return null;
+  if (isFailedOutcome(outcome)) return null;
   if (mode === 'diagnose') {
     const sick = new Set(diagnoses.map(one => one.node)).size;
     return sick === 0
@@ -206,18 +208,18 @@ function handVerdict({
   return `${cluster}: ${mode} done, ${plural(done, 'step')} on ${plural(where, 'host')}. ${afterwards}`.trimEnd();
 }
 
-const drains = ({ findings: found }: RunReport): string =>
+const drainingText = ({ findings: found }: RunReport): string =>
   found.flatMap(one => (one.kind === 'draining' ? [`${one.node}, ${one.found}`] : [])).join('; ');
 
-export function counts({ hosts }: Pick<RunReport, 'hosts'>): string {
+export function hostCountsText({ hosts }: Pick<RunReport, 'hosts'>): string {
   const outcomes = [...new Set(hosts.map(host => host.outcome))];
-  return outcomes.map(one => `${hosts.filter(host => host.outcome === one).length} ${hostWord(one)}`).join(', ');
+  return outcomes.map(one => `${hosts.filter(host => host.outcome === one).length} ${hostOutcomeText(one)}`).join(', ');
 }
 
 /** @param title may name the machine already */
-function because({ problems, diagnoses, findings }: RunReport, title = ''): string {
+function firstReason({ problems, diagnoses, findings }: RunReport, title = ''): string {
   const at = (where: string | null, text: string): string =>
-    where === null || addressAt(`${title} ${text}`, where) >= 0 ? text : `${where}: ${text}`;
+    where === null || indexOfAddress(`${title} ${text}`, where) >= 0 ? text : `${where}: ${text}`;
   const [problem] = problems;
   if (problem !== undefined) return at(problem.host, problem.message);
   const [found] = diagnoses;
@@ -229,7 +231,7 @@ function because({ problems, diagnoses, findings }: RunReport, title = ''): stri
 }
 
 /** Formats milliseconds: `1m 05s`, `12s`, `0.4s`. */
-export function duration(ms: number): string {
+export function durationText(ms: number): string {
   if (!Number.isFinite(ms) || ms < 0) return '';
   if (ms < 10_000) return `${(Math.floor(ms / 100) / 10).toFixed(1)}s`;
   const seconds = Math.floor(ms / 1000);
@@ -239,5 +241,5 @@ export function duration(ms: number): string {
 }
 
 /** Returns the duration of a step; '' if it has not ended. */
-export const took = (step: { readonly started: string | null; readonly ended: string | null }): string =>
-  step.started === null || step.ended === null ? '' : duration(Date.parse(step.ended) - Date.parse(step.started));
+export const stepDurationText = (step: { readonly started: string | null; readonly ended: string | null }): string =>
+  step.started === null || step.ended === null ? '' : durationText(Date.parse(step.ended) - Date.parse(step.started));

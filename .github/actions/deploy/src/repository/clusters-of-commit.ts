@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path';
-import { declaredName, isClusterFile } from '#compiler/command/find-clusters.ts';
+import { declaredClusterName, isClusterFile } from '#compiler/command/find-clusters.ts';
 import { runProgram } from '../run-program.ts';
-import { fileOfCommit } from './base-tree.ts';
+import { readFileAtCommit } from './base-tree.ts';
 
 interface ClusterOfCommit {
   readonly name: string;
@@ -17,7 +17,7 @@ export async function clustersOfCommit(clone: string, commit: string): Promise<C
   const files = stdout.split('\0').filter(isClusterFile);
   const found = files.map(async (file): Promise<ClusterOfCommit[]> => {
     const generated = join(dirname(file), 'generated');
-    const name = declaredName(await fileOfCommit(clone, commit, `${generated}/cluster.json`));
+    const name = declaredClusterName(await readFileAtCommit(clone, commit, `${generated}/cluster.json`));
     return name === null ? [] : [{ name, file, generated }];
   });
   return (await Promise.all(found)).flat();

@@ -2,16 +2,16 @@ import { readFile } from 'node:fs/promises';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import { DeployError } from '../error.ts';
-import { review } from '../review/review.ts';
-import { trustChanges } from '../review/trust-changes.ts';
-import { fingerprint } from '../ssh/known-hosts.ts';
-import { fileOfCommit, treeOfCommit } from './base-tree.ts';
+import { reviewChange } from '../review/review.ts';
+import { describeHostKeyChanges } from '../review/trust-changes.ts';
+import { keyFingerprint } from '../ssh/known-hosts.ts';
+import { readFileAtCommit, readTreeAtCommit } from './base-tree.ts';
 import { clustersOfCommit } from './clusters-of-commit.ts';
-import { COMPILE } from './desired.ts';
-import { readTree } from './generated-tree.ts';
+import { RECOMPILE_HINT } from './desired.ts';
+import { readGeneratedTree } from './generated-tree.ts';
 
 /** The paths to compare: a compiled folder, and the file of trusted host keys, relative to the clone. */
-interface Compared {
+interface ComparedPaths {
   readonly generated: string;
   readonly knownHosts: string;
 }
@@ -20,35 +20,35 @@ interface Compared {
  * Plans the change from generated/ at the commit `base` to generated/ on disk.
  * @throws DeployError E_BASE, E_GENERATED_BROKEN
  */
-export async function compareWith(base: string, input: Compared) {
-  const headFiles = texts(await readTree(input.generated));
-  const head = clusterOf(headFiles, input.generated);
-  const baseFiles = await treeBefore(base, input.generated, head.cluster);
-  const before = baseFiles.has('cluster.json') ? clusterOf(baseFiles, `${input.generated} of ${base}`) : null;
+export async function reviewAgainstCommit(base: string, input: ComparedPaths) {
+  const headFiles = fileTexts(await readGeneratedTree(input.generated));
+  const head = clusterJsonIn(headFiles, input.generated);
+  const baseFiles = await readBaseTree(base, input.generated, head.cluster);
+  const before = baseFiles.has('cluster.json') ? clusterJsonIn(baseFiles, `${input.generated} of ${base}`) : null;
   const keys = {
-    before: await fileOfCommit(process.cwd(), base, input.knownHosts),
+    before: await readFileAtCommit(process.cwd(), base, input.knownHosts),
     after: await readFile(input.knownHosts, 'utf8').catch(() => ''),
   };
-  const found = review(
+  const found = reviewChange(
     { base: before, head, baseFiles, headFiles },
-    trustChanges(keys.before, keys.after, base64 => fingerprint(Buffer.from(base64, 'base64'))),
+    describeHostKeyChanges(keys.before, keys.after, base64 => keyFingerprint(Buffer.from(base64, 'base64'))),
   );
   return { found, head, before, keys };
 }
 
 /** Reads the compiled folder of the base commit, even if the cluster's files have moved in the repository since. */
-async function treeBefore(base: string, generated: string, cluster: string): Promise<Map<string, string>> {
+async function readBaseTree(base: string, generated: string, cluster: string): Promise<Map<string, string>> {
   const clone = process.cwd();
-  const there = await treeOfCommit(clone, base, generated);
+  const there = await readTreeAtCommit(clone, base, generated);
   if (there.size > 0) return there;
   const moved = (await clustersOfCommit(clone, base)).find(({ name }) => name === cluster);
-  return moved === undefined ? there : treeOfCommit(clone, base, moved.generated);
+  return moved === undefined ? there : readTreeAtCommit(clone, base, moved.generated);
 }
 
-export const texts = (tree: Awaited<ReturnType<typeof readTree>>): Map<string, string> =>
+export const fileTexts = (tree: Awaited<ReturnType<typeof readGeneratedTree>>): Map<string, string> =>
   new Map([...tree].flatMap(([path, { text }]) => (text === null ? [] : [[path, text] as const])));
 
-export function clusterOf(files: ReadonlyMap<string, string>, where: string): ClusterJson {
+export function clusterJsonIn(files: ReadonlyMap<string, string>, where: string): ClusterJson {
   const text = files.get('cluster.json');
   const { cluster, problems } =
     text === undefined ? { cluster: null, problems: ['it is missing.'] } : readClusterJson(text);
@@ -56,6 +56,6 @@ export function clusterOf(files: ReadonlyMap<string, string>, where: string): Cl
   throw new DeployError({
     code: 'E_GENERATED_BROKEN',
     message: `cluster.json of ${where} cannot be used: ${problems.join(' ')}`,
-    hint: COMPILE,
+    hint: RECOMPILE_HINT,
   });
 }

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { hostFolder } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
-import { DIGESTS, type KnownDigests, readDigests } from '#compiler/emit/kept-digests.ts';
-import { DeployError, type Problem, problem } from '../error.ts';
+import { DIGESTS_FILE, type KnownDigests, parseDigestsFile } from '#compiler/emit/kept-digests.ts';
+import { DeployError, makeProblem, type Problem } from '../error.ts';
 
 /** The content of `generated/`: cluster.json, and the bytes of every host's files. */
-export interface Desired {
+export interface DesiredState {
   readonly cluster: ClusterJson;
   /** Address → path → bytes. */
   readonly files: ReadonlyMap<string, ReadonlyMap<string, Buffer>>;
@@ -16,18 +16,18 @@ export interface Desired {
   readonly digests?: KnownDigests;
 }
 
-export const COMPILE = 'Run `npm run compile` and commit generated/. Never edit files there by hand.';
+export const RECOMPILE_HINT = 'Run `npm run compile` and commit generated/. Never edit files there by hand.';
 
 /**
  * Reads the folder and checks each file against its checksum in cluster.json.
  * @throws DeployError with all problems at once: E_NO_GENERATED, E_GENERATED_BROKEN, E_STALE_GENERATED
  */
-export async function readDesired(folder: string): Promise<Desired> {
+export async function readDesiredState(folder: string): Promise<DesiredState> {
   const text = await readFile(join(folder, 'cluster.json'), 'utf8').catch((error: NodeJS.ErrnoException) => {
     throw new DeployError({
       code: 'E_NO_GENERATED',
       message: `${join(folder, 'cluster.json')} cannot be read: ${error.code ?? error.message}.`,
-      hint: COMPILE,
+      hint: RECOMPILE_HINT,
     });
   });
   const cluster = parsed(text, folder);
@@ -40,7 +40,7 @@ export async function readDesired(folder: string): Promise<Desired> {
     throw new DeployError({ ...first, message: `${first.message}${others}` });
   }
   // Without this file, some live changes become restarts.
-  const digests = readDigests(await readFile(join(folder, DIGESTS), 'utf8').catch(() => ''));
+  const digests = parseDigestsFile(await readFile(join(folder, DIGESTS_FILE), 'utf8').catch(() => ''));
   return { cluster, files: new Map(hosts.map(host => [host.address, host.files])), digests };
 }
 
@@ -50,7 +50,7 @@ function parsed(text: string, folder: string): ClusterJson {
   throw new DeployError({
     code: 'E_GENERATED_BROKEN',
     message: `${join(folder, 'cluster.json')} cannot be used: ${problems.join(' ')}`,
-    hint: COMPILE,
+    hint: RECOMPILE_HINT,
   });
 }
 
@@ -69,7 +69,7 @@ async function readHost(
       continue;
     }
     const message = `${path} is ${bytes === null ? 'missing' : 'not what the compiler wrote'}.`;
-    problems.push(problem({ code: 'E_STALE_GENERATED', message, hint: COMPILE }));
+    problems.push(makeProblem({ code: 'E_STALE_GENERATED', message, hint: RECOMPILE_HINT }));
   }
   return { files, problems };
 }

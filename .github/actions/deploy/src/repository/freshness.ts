@@ -1,13 +1,13 @@
-import { someNames } from '#compiler/diagnostics/counted.ts';
+import { abbreviateList } from '#compiler/diagnostics/counted.ts';
 import { DeployError } from '../error.ts';
-import { check } from './check-generated.ts';
+import { checkGenerated } from './check-generated.ts';
 
 /**
  * Checks that `generated/` is what the cluster file compiles to, so that the reviewed files are the ones that run.
  * @throws DeployError E_NO_CLUSTER_FILE, E_INVALID_CLUSTER, E_STALE_GENERATED
  */
-export async function checkFreshness(clusterFile: string, generated: string): Promise<void> {
-  const { diagnostics, differences } = await check(clusterFile, generated);
+export async function assertGeneratedIsFresh(clusterFile: string, generated: string): Promise<void> {
+  const { diagnostics, differences } = await checkGenerated(clusterFile, generated);
   const errors = diagnostics.filter(diagnostic => diagnostic.severity === 'error');
   const [first] = errors;
   if (first !== undefined) {
@@ -22,7 +22,7 @@ export async function checkFreshness(clusterFile: string, generated: string): Pr
   if (stale.length === 0) return;
   throw new DeployError({
     code: 'E_STALE_GENERATED',
-    message: `${generated} is not up to date with ${clusterFile}: ${someNames(stale, 5)} differ.`,
+    message: `${generated} is not up to date with ${clusterFile}: ${abbreviateList(stale, 5)} differ.`,
     hint: 'Run `npm run compile`, review the changes, and commit them. Never edit files there by hand.',
   });
 }

@@ -3,7 +3,7 @@ import { join, relative } from 'node:path';
 import type { FoundFile } from '#compiler/stale/difference.ts';
 
 /** Reads all files under a folder, by relative path. Returns an empty map if the folder does not exist. */
-export async function readTree(folder: string): Promise<Map<string, FoundFile>> {
+export async function readGeneratedTree(folder: string): Promise<Map<string, FoundFile>> {
   const entries = await readdir(folder, { withFileTypes: true, recursive: true }).catch(
     (error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT') return [];

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { type KnownHosts, parseKnownHosts } from '../ssh/known-hosts.ts';
 
 /** All clusters of a repository share one file of host keys. */
-export const KNOWN_HOSTS = '.github/known_hosts';
+export const KNOWN_HOSTS_FILE = '.github/known_hosts';
 
 /** A missing file has no keys. @throws DeployError E_KNOWN_HOSTS with the line */
 export const readKnownHosts = async (file: string): Promise<KnownHosts> =>

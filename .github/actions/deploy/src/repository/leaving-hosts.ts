@@ -1,10 +1,10 @@
-import { hostFolder, inOrder } from '#compiler/contract/address.ts';
+import { compareAddresses, hostFolder } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
-import { readHost } from '#compiler/contract/read-host.ts';
-import { isIdle, isTool, servicesOf } from '../world/place.ts';
+import { readCompiledHost } from '#compiler/contract/read-host.ts';
+import { hasNoNodes, isTool, nodeServicesOf } from '../world/place.ts';
 import type { World } from '../world/world.ts';
-import { clusterJsonAt, commitsOf } from './git-history.ts';
+import { clusterJsonAt, commitsChanging } from './git-history.ts';
 
 /**
  * Finds the hosts and services that were removed from cluster.yaml, with their last definition in git. Returns only
@@ -12,22 +12,22 @@ import { clusterJsonAt, commitsOf } from './git-history.ts';
  * machine has no rows, so it is taken from the last deployed commit.
  * @param generated the compiled folder, inside a clone
  */
-export async function leavingHosts(generated: string, desired: ClusterJson, world: World): Promise<CompiledHost[]> {
+export async function findLeavingHosts(generated: string, desired: ClusterJson, world: World): Promise<CompiledHost[]> {
   const missing = undeclared(desired, world);
   const [hosts, watchers] = await Promise.all([
-    Promise.all([...missing].map(([address, wanted]) => lookUp(generated, desired, address, wanted))),
-    watchersBefore(generated, desired, world),
+    Promise.all([...missing].map(([address, wanted]) => leavingHostAt(generated, desired, address, wanted))),
+    removedMonitoringHosts(generated, desired, world),
   ]);
   const others = watchers.filter(({ address }) => !missing.has(address));
-  return [...hosts.flatMap(host => host ?? []), ...others].sort((a, b) => inOrder(a.address, b.address));
+  return [...hosts.flatMap(host => host ?? []), ...others].sort((a, b) => compareAddresses(a.address, b.address));
 }
 
 /** Returns true if the cluster or the machine still knows this service of the earlier host. */
-type Wanted = (host: CompiledHost, name: ServiceName) => boolean;
+type IsStillKnown = (host: CompiledHost, name: ServiceName) => boolean;
 
-function undeclared(desired: ClusterJson, world: World): Map<string, Wanted[]> {
-  const found = new Map<string, Wanted[]>();
-  const add = (address: string, wanted: Wanted) => found.set(address, [...(found.get(address) ?? []), wanted]);
+function undeclared(desired: ClusterJson, world: World): Map<string, IsStillKnown[]> {
+  const found = new Map<string, IsStillKnown[]>();
+  const add = (address: string, wanted: IsStillKnown) => found.set(address, [...(found.get(address) ?? []), wanted]);
   const declared = new Map(desired.hosts.map(host => [host.address, host]));
   if (world.cluster.known) {
     const { frontends, backends } = world.cluster.value;
@@ -46,13 +46,17 @@ function undeclared(desired: ClusterJson, world: World): Map<string, Wanted[]> {
     for (const { service } of answer?.known === true ? answer.value.containers : []) {
       // `removeTools` needs no definition of what it removes.
       if (isTool(service)) continue;
-      if (servicesOf(host).every(one => one.name !== service)) add(address, (_, name) => name === service);
+      if (nodeServicesOf(host).every(one => one.name !== service)) add(address, (_, name) => name === service);
     }
   }
   return found;
 }
 
-async function watchersBefore(generated: string, desired: ClusterJson, { hosts }: World): Promise<CompiledHost[]> {
+async function removedMonitoringHosts(
+  generated: string,
+  desired: ClusterJson,
+  { hosts }: World,
+): Promise<CompiledHost[]> {
   const markers = Object.values(hosts).flatMap(machine => (machine.known ? (machine.value.marker ?? []) : []));
   const [last] = markers
     .filter(({ cluster, commit }) => cluster === desired.cluster && /^[0-9a-f]{40}$/.test(commit))
@@ -60,21 +64,22 @@ async function watchersBefore(generated: string, desired: ClusterJson, { hosts }
   const text = last === undefined ? null : await clusterJsonAt(generated, last.commit);
   const before = text === null ? [] : (readClusterJson(text).cluster?.hosts ?? []);
   return before.filter(
-    host => host.tools !== undefined && isIdle(host) && desired.hosts.every(({ address }) => address !== host.address),
+    host =>
+      host.tools !== undefined && hasNoNodes(host) && desired.hosts.every(({ address }) => address !== host.address),
   );
 }
 
-async function lookUp(
+async function leavingHostAt(
   generated: string,
   desired: ClusterJson,
   address: string,
-  wanted: readonly Wanted[],
+  wanted: readonly IsStillKnown[],
 ): Promise<CompiledHost | null> {
   const now = desired.hosts.find(host => host.address === address);
-  const gone = (name: ServiceName): boolean => now === undefined || servicesOf(now).every(one => one.name !== name);
+  const gone = (name: ServiceName): boolean => now === undefined || nodeServicesOf(now).every(one => one.name !== name);
   const services: { fe: CompiledHost['fe']; be: readonly CompiledHost['be'][number][] } = { fe: null, be: [] };
   let last: CompiledHost | null = null;
-  for await (const before of earlier(generated, address)) {
+  for await (const before of earlierVersionsOfHost(generated, address)) {
     const kept = (name: ServiceName): boolean => gone(name) && wanted.some(is => is(before, name));
     last ??= before;
     if (before.fe !== null && kept(before.fe.name)) services.fe ??= before.fe;
@@ -88,11 +93,11 @@ async function lookUp(
 }
 
 /** Yields the host's definition at HEAD, then before each commit that removed one of its services, newest first. */
-async function* earlier(generated: string, address: string): AsyncGenerator<CompiledHost> {
-  const removals = await commitsOf(generated, `${hostFolder(address)}/starrocks-*.env`, '--diff-filter=D');
+async function* earlierVersionsOfHost(generated: string, address: string): AsyncGenerator<CompiledHost> {
+  const removals = await commitsChanging(generated, `${hostFolder(address)}/starrocks-*.env`, '--diff-filter=D');
   for (const commit of ['HEAD', ...removals.map(removal => `${removal}^`)]) {
     const text = await clusterJsonAt(generated, commit);
-    const host = text === null ? null : readHost(text, address);
+    const host = text === null ? null : readCompiledHost(text, address);
     if (host !== null) yield host;
   }
 }

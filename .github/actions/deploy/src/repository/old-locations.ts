@@ -1,7 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { parseJson } from '#compiler/contract/read-cluster-json.ts';
 import type { World } from '../world/world.ts';
-import { clusterJsonAt, commitsOf } from './git-history.ts';
+import { clusterJsonAt, commitsChanging } from './git-history.ts';
 
 /**
  * Finds the location labels that BEs still have although they were removed from cluster.yaml. Ignores labels that were
@@ -9,7 +9,7 @@ import { clusterJsonAt, commitsOf } from './git-history.ts';
  * @param generated the compiled folder, inside a clone
  * @returns labels by address
  */
-export async function oldLocations(
+export async function findRemovedLocations(
   generated: string,
   desired: ClusterJson,
   { cluster }: World,
@@ -20,14 +20,16 @@ export async function oldLocations(
     rows.flatMap(row => (row.location && unnamed.has(row.host) ? [[row.host, row.location]] : [])),
   );
   const found = await Promise.all(
-    [...labels].map(async ([address, label]) => ((await gave(generated, address, label)) ? [[address, label]] : [])),
+    [...labels].map(async ([address, label]) =>
+      (await wasLabelDeclared(generated, address, label)) ? [[address, label]] : [],
+    ),
   );
   return Object.fromEntries(found.flat());
 }
 
 /** Whether cluster.yaml once gave this label to this machine. */
-async function gave(generated: string, address: string, label: string): Promise<boolean> {
-  for (const commit of await commitsOf(generated, 'cluster.json', `-S${JSON.stringify(label)}`)) {
+async function wasLabelDeclared(generated: string, address: string, label: string): Promise<boolean> {
+  for (const commit of await commitsChanging(generated, 'cluster.json', `-S${JSON.stringify(label)}`)) {
     for (const state of [`${commit}^`, commit]) {
       const json = await clusterJsonAt(generated, state);
       if (json !== null && locationIn(json, address) === label) return true;

@@ -1,22 +1,25 @@
-import { field } from '#compiler/contract/any-json.ts';
+import { jsonField } from '#compiler/contract/any-json.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { parseJson } from '#compiler/contract/read-cluster-json.ts';
 import type { World } from '../world/world.ts';
-import { clusterJsonAt, commitsOf } from './git-history.ts';
+import { clusterJsonAt, commitsChanging } from './git-history.ts';
 
 /** Matches the lines of variables in cluster.json. Few other lines have a string value at this depth. */
-const A_VARIABLE = '-G^    "[a-z0-9_]+": "';
+const VARIABLE_LINE_FILTER = '-G^    "[a-z0-9_]+": "';
 
 /**
  * Finds the global variables that were removed from cluster.yaml, with the values that they had there.
  * @param generated the compiled folder, inside a clone
  */
-export async function oldVariables(generated: string, desired: ClusterJson): Promise<Pick<World, 'old_variables'>> {
-  const commits = await commitsOf(generated, 'cluster.json', A_VARIABLE);
+export async function findRemovedVariables(
+  generated: string,
+  desired: ClusterJson,
+): Promise<Pick<World, 'old_variables'>> {
+  const commits = await commitsChanging(generated, 'cluster.json', VARIABLE_LINE_FILTER);
   const texts = await Promise.all(commits.map(commit => clusterJsonAt(generated, commit)));
   const found = new Map<string, string[]>();
   for (const text of texts) {
-    for (const [name, value] of Object.entries(field(parseJson(text ?? ''), 'variables') ?? {})) {
+    for (const [name, value] of Object.entries(jsonField(parseJson(text ?? ''), 'variables') ?? {})) {
       if (desired.variables?.[name] === undefined) found.set(name, [...(found.get(name) ?? []), String(value)]);
     }
   }

@@ -4,7 +4,7 @@ import type { Env } from '../github/client.ts';
 import { secretValue } from './secret-value.ts';
 
 /** The location and the keys of another cluster's backups. */
-export interface OtherBackups {
+export interface OtherClusterBackups {
   /** `backup.location` and `cluster` of its cluster.yaml. */
   readonly location: string;
   readonly cluster: string;
@@ -16,7 +16,7 @@ export interface OtherBackups {
 }
 
 /** Matches the properties that locate a bucket, as opposed to those for logging in. */
-const OF_PLACE = /^aws\.s3\.(endpoint|region|enable_ssl|enable_path_style_access)$/;
+const LOCATION_PROPERTY = /^aws\.s3\.(endpoint|region|enable_ssl|enable_path_style_access)$/;
 
 /**
  * Parses `s3://BUCKET/FOLDER/CLUSTER[/NAME]`, and reads its keys from the environment. Uses the storage service of this
@@ -24,7 +24,7 @@ const OF_PLACE = /^aws\.s3\.(endpoint|region|enable_ssl|enable_path_style_access
  * @returns null if `from` is only the name of a backup
  * @throws DeployError E_INPUT, E_SECRET_MISSING
  */
-export function otherBackups(from: string, { backup }: ClusterJson, env: Env): OtherBackups | null {
+export function parseOtherClusterBackups(from: string, { backup }: ClusterJson, env: Env): OtherClusterBackups | null {
   if (!from.includes('/')) return null;
   const [, location, cluster, name = ''] =
     /^(s3:\/\/[^/]+.*?)\/([a-z0-9_-]+)(?:\/(\d{8}T\d{6}Z))?\/*$/.exec(from) ?? [];
@@ -36,7 +36,7 @@ export function otherBackups(from: string, { backup }: ClusterJson, env: Env): O
     });
   }
   const { RESTORE_ENDPOINT: endpoint, RESTORE_REGION: region } = env;
-  const own = Object.entries(backup?.properties ?? {}).filter(([key]) => OF_PLACE.test(key));
+  const own = Object.entries(backup?.properties ?? {}).filter(([key]) => LOCATION_PROPERTY.test(key));
   const properties: Record<string, string> = {
     ...(!endpoint && Object.fromEntries(own)),
     ...(endpoint && { 'aws.s3.endpoint': endpoint }),

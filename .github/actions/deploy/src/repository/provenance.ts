@@ -1,8 +1,8 @@
-import { DeployError, orNull } from '../error.ts';
-import { apiOf, type Env, gitHub } from '../github/client.ts';
-import { repositoryOf } from '../github/server.ts';
+import { DeployError, nullOnDeployError } from '../error.ts';
+import { createGitHubClient, type Env, gitHubApiUrl } from '../github/client.ts';
+import { gitUrlRepository } from '../github/server.ts';
 import { runProgram } from '../run-program.ts';
-import type { Marker } from '../world/world.ts';
+import type { DeployMarker } from '../world/world.ts';
 
 /**
  * Who started a run, from where, and for which commit. It is stored on every machine that the run changes, and shown to
@@ -29,7 +29,7 @@ const git = async (folder: string, ...args: string[]): Promise<string | null> =>
  * Reads the runner's environment and git.
  * @param deployed files and folders that must be committed, so that the commit says what is deployed
  */
-export async function provenance(folder: string, env: Env, deployed: readonly string[] = []): Promise<Provenance> {
+export async function readProvenance(folder: string, env: Env, deployed: readonly string[] = []): Promise<Provenance> {
   const { GITHUB_REPOSITORY: repository, GITHUB_RUN_ID: id, GITHUB_SERVER_URL: server, GITHUB_ACTOR: actor } = env;
   const commit = (await git(folder, 'rev-parse', 'HEAD')) ?? '';
   if (repository !== undefined && id !== undefined) {
@@ -42,7 +42,7 @@ export async function provenance(folder: string, env: Env, deployed: readonly st
   }
   const user = env['USER'] ?? env['LOGNAME'] ?? 'somebody';
   const origin = (await git(folder, 'remote', 'get-url', 'origin')) ?? '';
-  const name = repositoryOf(origin) ?? '';
+  const name = gitUrlRepository(origin) ?? '';
   const open = deployed.length === 0 ? null : await git(folder, 'status', '--porcelain', '--', ...deployed);
   const uncommitted = commit !== '' && open !== null && open !== '';
   return { repository: name, commit, run: `${user}@${env['HOSTNAME'] ?? 'terminal'}`, actor: user, uncommitted };
@@ -57,8 +57,8 @@ export async function headOfMain(folder: string, env: Env, token: string | null)
     return /^[0-9a-f]{40}/.exec(line ?? '')?.[0] ?? null;
   }
   // The checkout leaves no credentials for git, so ask the API.
-  const github = gitHub({ token, repository, api: apiOf(env) });
-  const head = await orNull(github.get<{ readonly object: { readonly sha: string } }>('git/ref/heads/main'));
+  const github = createGitHubClient({ token, repository, api: gitHubApiUrl(env) });
+  const head = await nullOnDeployError(github.get<{ readonly object: { readonly sha: string } }>('git/ref/heads/main'));
   return head?.object.sha ?? null;
 }
 
@@ -69,11 +69,11 @@ export async function headOfMain(folder: string, env: Env, token: string | null)
  * @param head called only if it matters
  * @throws DeployError E_OTHER_REPOSITORY, E_NOT_A_DESCENDANT
  */
-export async function checkSuccession(
+export async function checkMayReplaceDeployment(
   folder: string,
   ours: Provenance,
   host: string,
-  marker: Marker,
+  marker: DeployMarker,
   head: () => Promise<string | null>,
 ): Promise<void> {
   if (marker.repository !== '' && ours.repository !== '' && marker.repository !== ours.repository) {

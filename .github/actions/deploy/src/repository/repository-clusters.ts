@@ -1,15 +1,15 @@
 import { existsSync } from 'node:fs';
-import { type ClusterPlace, findClusters } from '#compiler/command/find-clusters.ts';
+import { type ClusterLocation, findClusters } from '#compiler/command/find-clusters.ts';
 import { DeployError } from '../error.ts';
-import { visible } from '../safe-text/visible.ts';
+import { visibleText } from '../safe-text/visible.ts';
 
 /**
  * Finds all clusters of a repository, and checks that GitHub and people can tell them apart.
  * @throws DeployError E_CLUSTER_FOLDER, E_CLUSTER_TWICE
  */
-export function repositoryClusters(top: string): ClusterPlace[] {
+export function repositoryClusters(top: string): ClusterLocation[] {
   const all = findClusters(top);
-  checkDistinct(all);
+  checkClusterNamesDistinct(all);
   for (const { file } of all) checkAlone(file);
   return all;
 }
@@ -26,29 +26,29 @@ function checkAlone(file: string): void {
 }
 
 /** @throws DeployError E_CLUSTER_FOLDER, E_CLUSTER_TWICE */
-export function checkDistinct(all: readonly ClusterPlace[]): void {
-  for (const { folder } of all) if (folder !== null) checkFolderName(folder);
+export function checkClusterNamesDistinct(all: readonly ClusterLocation[]): void {
+  for (const { folder } of all) if (folder !== null) checkClusterFolderName(folder);
   for (const [index, one] of all.entries()) {
-    const same = ({ name, declares }: ClusterPlace): boolean =>
+    const same = ({ name, declares }: ClusterLocation): boolean =>
       name === one.name || (declares !== null && declares === one.declares);
     const other = all.slice(0, index).find(same);
-    if (other !== undefined) throw twice(other, one);
+    if (other !== undefined) throw duplicateClusterError(other, one);
   }
 }
 
 /** @throws DeployError E_UNKNOWN_CLUSTER, which lists the existing clusters */
-export function clusterNamed(name: string, all: readonly ClusterPlace[]): ClusterPlace {
+export function clusterNamed(name: string, all: readonly ClusterLocation[]): ClusterLocation {
   const found = all.find(cluster => cluster.name === name);
   if (found !== undefined) return found;
   throw new DeployError({
     code: 'E_UNKNOWN_CLUSTER',
     message: `This repository has no cluster ${name === '' ? 'at its top' : JSON.stringify(name)}. Nothing was done.`,
-    hint: all.length === 0 ? 'It has no cluster.yaml.' : `Choose one: ${namesOf(all)}.`,
+    hint: all.length === 0 ? 'It has no cluster.yaml.' : `Choose one: ${clusterListText(all)}.`,
   });
 }
 
 /** Lists the clusters with their files, for a message. */
-export const namesOf = (all: readonly ClusterPlace[]): string =>
+export const clusterListText = (all: readonly ClusterLocation[]): string =>
   all.map(({ name, file }) => `${name} (${file})`).join(', ');
 
 /**
@@ -57,11 +57,11 @@ export const namesOf = (all: readonly ClusterPlace[]): string =>
  * have both meanings, and an approval could open the secrets of another cluster.
  * @throws DeployError E_CLUSTER_FOLDER
  */
-export function checkFolderName(folder: string): void {
+export function checkClusterFolderName(folder: string): void {
   if (/^[a-z][a-z0-9-]{0,39}$/.test(folder) && !/(^|-)approval$/.test(folder)) return;
   throw new DeployError({
     code: 'E_CLUSTER_FOLDER',
-    message: `clusters/${visible(folder)} has a name that no cluster's folder can have.`,
+    message: `clusters/${visibleText(folder)} has a name that no cluster's folder can have.`,
     hint: 'Use lower-case letters, digits and hyphens, begin with a letter, take at most 40 characters, and do not end with `approval`.',
   });
 }
@@ -69,7 +69,7 @@ export function checkFolderName(folder: string): void {
 /**
  * Pull request comments and drift issues are keyed by the declared name, so two clusters would overwrite each other's.
  */
-const twice = (one: ClusterPlace, other: ClusterPlace): DeployError =>
+const duplicateClusterError = (one: ClusterLocation, other: ClusterLocation): DeployError =>
   new DeployError({
     code: 'E_CLUSTER_TWICE',
     message: `${one.file} and ${other.file} have the same name, ${one.name === other.name ? one.name : one.declares}.`,

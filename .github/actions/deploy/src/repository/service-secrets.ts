@@ -2,12 +2,12 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../error.ts';
 import type { Env } from '../github/client.ts';
 import { VERBS, type Verb } from '../verbs.ts';
-import { servicesOf } from '../world/place.ts';
+import { nodeServicesOf } from '../world/place.ts';
 import { secretValue } from './secret-value.ts';
 
 /** Returns the environment variables that cluster.yaml names for secrets, except that of the StarRocks password. */
-export const secretVariables = ({ hosts, registry_login, shared_data, backup }: ClusterJson) => ({
-  inConf: hosts.flatMap(servicesOf).flatMap(({ secrets = {} }) => Object.values(secrets)),
+export const secretVariablesByUse = ({ hosts, registry_login, shared_data, backup }: ClusterJson) => ({
+  inConf: hosts.flatMap(nodeServicesOf).flatMap(({ secrets = {} }) => Object.values(secrets)),
   ofRegistry: registry_login === undefined ? [] : [registry_login.password_env],
   ofVolume: Object.values(shared_data?.secrets ?? {}),
   ofBackup: Object.values(backup?.secrets ?? {}),
@@ -20,12 +20,12 @@ export const secretVariables = ({ hosts, registry_login, shared_data, backup }: 
  * storage volume's secrets, which a plan compares, and the backups' secrets, with which `status` reads their age.
  * @throws DeployError E_SECRET_MISSING, E_INPUT
  */
-export function serviceSecrets(
+export function readServiceSecrets(
   cluster: ClusterJson,
   { mode, dryRun }: { readonly mode: Verb; readonly dryRun: boolean },
   env: Env,
 ): Readonly<Record<string, string>> {
-  const { inConf, ofRegistry, ofVolume, ofBackup } = secretVariables(cluster);
+  const { inConf, ofRegistry, ofVolume, ofBackup } = secretVariablesByUse(cluster);
   const given = (name: string) => [name, secretValue(env[name])] as const;
   const { usesBucket, startsServices, appliesAll } = VERBS[mode];
   if (!usesBucket && (!startsServices || dryRun))

@@ -1,14 +1,17 @@
-import { changedDefinitions } from '../world/changed-definitions.ts';
-import { changedInFile, isConf } from '../world/changed-settings.ts';
-import { liveChanges, type Texts } from '../world/live-changes.ts';
-import { memoryChanges } from '../world/memory-changes.ts';
+import { describeDefinitionChanges } from '../world/changed-definitions.ts';
+import { describeFileChanges, isKeyValueFile } from '../world/changed-settings.ts';
+import { findLiveChanges, type MachineFileReader } from '../world/live-changes.ts';
+import { findMemoryChanges } from '../world/memory-changes.ts';
 import { containerAt, nodeKey, type World } from '../world/world.ts';
-import type { Desired } from './desired.ts';
+import type { DesiredState } from './desired.ts';
 
 /** Returns lookups for the text of each file: as this deploy wants it, and as the machine has it now. */
-export function textsOf({ files }: Desired, { hosts }: World): { readonly wanted: Texts; readonly now: Texts } {
-  const wanted: Texts = (address, path) => files.get(address)?.get(path)?.toString('utf8');
-  const now: Texts = (address, path) => {
+export function wantedAndCurrentTexts(
+  { files }: DesiredState,
+  { hosts }: World,
+): { readonly wanted: MachineFileReader; readonly now: MachineFileReader } {
+  const wanted: MachineFileReader = (address, path) => files.get(address)?.get(path)?.toString('utf8');
+  const now: MachineFileReader = (address, path) => {
     const machine = hosts[address];
     return machine?.known === true ? (machine.value.texts?.[path] ?? wanted(address, path)) : undefined;
   };
@@ -17,17 +20,18 @@ export function textsOf({ files }: Desired, { hosts }: World): { readonly wanted
 
 /** Compares the conf, env and Compose files on the machines with those of this deploy. */
 export function settingsToChange(
-  desired: Desired,
+  desired: DesiredState,
   world: World,
 ): Pick<World, 'changed_settings' | 'changed_definitions' | 'live_changes' | 'memory_changes'> {
   const { cluster, digests: known = new Map() } = desired;
   const { hosts } = world;
-  const { wanted, now } = textsOf(desired, world);
+  const { wanted, now } = wantedAndCurrentTexts(desired, world);
   const changed = cluster.hosts.flatMap(({ address, files: declared }) =>
     declared.flatMap(({ path, service }) => {
-      const [before, after] = service === null || !isConf(path) ? [] : [now(address, path), wanted(address, path)];
+      const [before, after] =
+        service === null || !isKeyValueFile(path) ? [] : [now(address, path), wanted(address, path)];
       const change =
-        before === undefined || after === undefined ? '' : changedInFile(path, cluster.version, before, after);
+        before === undefined || after === undefined ? '' : describeFileChanges(path, cluster.version, before, after);
       return change === '' ? [] : [[`${address}/${path}`, change] as const];
     }),
   );
@@ -35,8 +39,8 @@ export function settingsToChange(
     containerAt(hosts, nodeKey(address, name))?.memory ?? 0;
   return {
     changed_settings: Object.fromEntries(changed),
-    changed_definitions: changedDefinitions(cluster.hosts, { now, wanted }),
-    live_changes: liveChanges(cluster, { wanted, now, known }, { hosts }),
-    memory_changes: memoryChanges(cluster, { wanted, now, limitNow, known }, { hosts }),
+    changed_definitions: describeDefinitionChanges(cluster.hosts, { now, wanted }),
+    live_changes: findLiveChanges(cluster, { wanted, now, known }, { hosts }),
+    memory_changes: findMemoryChanges(cluster, { wanted, now, limitNow, known }, { hosts }),
   };
 }

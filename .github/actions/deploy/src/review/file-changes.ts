@@ -1,10 +1,10 @@
 import { createTwoFilesPatch, OMIT_HEADERS } from 'diff';
-import { hostFile, hostFolder, nameFor } from '#compiler/contract/address.ts';
-import { field } from '#compiler/contract/any-json.ts';
+import { hostFolder, splitHostFilePath, syntheticHostName } from '#compiler/contract/address.ts';
+import { jsonField } from '#compiler/contract/any-json.ts';
 import { parseJson } from '#compiler/contract/read-cluster-json.ts';
-import { DIGESTS } from '#compiler/emit/kept-digests.ts';
-import { MONITORING } from '#compiler/monitoring/paths.ts';
-import { changedInFile, isConf } from '../world/changed-settings.ts';
+import { DIGESTS_FILE } from '#compiler/emit/kept-digests.ts';
+import { MONITORING_PATHS } from '#compiler/monitoring/paths.ts';
+import { describeFileChanges, isKeyValueFile } from '../world/changed-settings.ts';
 
 /** A change in generated/, and all machines that have it. */
 export interface FileChange {
@@ -17,7 +17,7 @@ export interface FileChange {
 }
 
 /** These files repeat the content of the others, or go to no machine. */
-const DERIVED = new Set(['cluster.json', DIGESTS, 'README.md', ...Object.values(MONITORING)]);
+const DERIVED = new Set(['cluster.json', DIGESTS_FILE, 'README.md', ...Object.values(MONITORING_PATHS)]);
 
 /**
  * Returns the changed files, with equal changes of many machines as one. New and removed machines are left out, because
@@ -32,7 +32,7 @@ export function fileChanges(base: ReadonlyMap<string, string>, head: ReadonlyMap
   for (const path of paths) {
     const [before, after] = [undigested(base.get(path)), undigested(head.get(path))];
     if (before === after || DERIVED.has(path)) continue;
-    const { address = null, path: name = path } = hostFile(path) ?? {};
+    const { address = null, path: name = path } = splitHostFilePath(path) ?? {};
     if (address !== null) {
       if (!whole.has(address)) whole.set(address, !known(base, address) || !known(head, address));
       if (whole.get(address) === true) continue;
@@ -47,17 +47,17 @@ export function fileChanges(base: ReadonlyMap<string, string>, head: ReadonlyMap
 }
 
 /** Returns the settings that differ in the conf files of each machine, by `address/path`. */
-export function settingsBetween(
+export function confChangesByFile(
   base: ReadonlyMap<string, string>,
   head: ReadonlyMap<string, string>,
 ): Readonly<Record<string, string>> {
-  const release = String(field(parseJson(head.get('cluster.json') ?? ''), 'version'));
+  const release = String(jsonField(parseJson(head.get('cluster.json') ?? ''), 'version'));
   return Object.fromEntries(
     [...head].flatMap(([name, after]) => {
-      const { address, path = '' } = hostFile(name) ?? {};
+      const { address, path = '' } = splitHostFilePath(name) ?? {};
       const before = base.get(name);
-      if (address === undefined || before === undefined || before === after || !isConf(path)) return [];
-      const changes = changedInFile(path, release, before, after);
+      if (address === undefined || before === undefined || before === after || !isKeyValueFile(path)) return [];
+      const changes = describeFileChanges(path, release, before, after);
       return changes === '' ? [] : [[`${address}/${path}`, changes]];
     }),
   );
@@ -69,4 +69,4 @@ const undigested = (text: string | undefined): string | undefined =>
 
 /** Removes the machine's own address and name, so that equal changes of two machines are equal text. */
 const neutral = (text: string, address: string | null): string =>
-  address === null ? text : text.replaceAll(address, '\0').replaceAll(nameFor(address), '\0');
+  address === null ? text : text.replaceAll(address, '\0').replaceAll(syntheticHostName(address), '\0');

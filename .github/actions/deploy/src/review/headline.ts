@@ -1,16 +1,16 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { plural, someNames } from '#compiler/diagnostics/counted.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/counted.ts';
 import { upgradeWarnings, versionChange } from '../rules/upgrade.ts';
 import { sqlEntries } from '../world/by-sql/table.ts';
-import { hasMoved } from '../world/moved-machines.ts';
+import { hasNewAddress } from '../world/moved-machines.ts';
 import { isProxy, isTool } from '../world/place.ts';
-import { sharedDrift } from '../world/setting-drift.ts';
-import { lookAt, neverRan, type View } from '../world/situation.ts';
-import { type Action, outagesOf, RESTARTS, type Step, stoppedNodes } from '../world/step.ts';
+import { groupDrift } from '../world/setting-drift.ts';
+import { type ClusterView, neverRan, readOnlyView } from '../world/situation.ts';
+import { describeOutages, RESTART_ACTIONS, type Step, type StepAction, stoppedNodes } from '../world/step.ts';
 import type { World } from '../world/world.ts';
-import { dataFolders } from './data-folders.ts';
+import { describeDataFolders } from './data-folders.ts';
 import { type HostRow, hostRows } from './host-rows.ts';
-import { movedData } from './moved-data.ts';
+import { dataMoveClauses } from './moved-data.ts';
 
 const SHOWN = 3;
 
@@ -18,7 +18,7 @@ const SHOWN = 3;
  * Returns a plan in one clause, which every page begins with: `adds 192.168.1.13 as FE follower and BE; restarts no node`.
  * @param base the cluster as it runs; null if there is none
  */
-export function headline(
+export function planHeadline(
   base: ClusterJson | null,
   head: ClusterJson,
   hosts: readonly HostRow[],
@@ -39,7 +39,7 @@ export function headline(
     ...addedTexts(added),
     ...(gone.length === 0 ? [] : [`removes ${listed(hostsOf(gone))}`]),
     ...nodeTexts(steps.filter(step => step.host !== null && !whole.has(step.host) && !watching.includes(step))),
-    ...movedData(steps, nodesOf),
+    ...dataMoveClauses(steps, nodesOf),
     ...toolTexts(watching.filter(({ host }) => host !== null && !whole.has(host))),
     ...liveText(steps.filter(({ action }) => action === 'set')),
     ...hostText('registers BEs with the new address', steps, 'readdress'),
@@ -49,7 +49,7 @@ export function headline(
     ...(settings === 0 ? [] : [`changes ${plural(settings, 'setting')} of the deploy`]),
     ...(trust === 0 ? [] : ['changes which host keys are trusted']),
   ];
-  const restarts = steps.filter(step => RESTARTS.has(step.action));
+  const restarts = steps.filter(step => RESTART_ACTIONS.has(step.action));
   if (restarts.length > 0) return [...parts, `restarts ${nodesOf(restarts)}${reasonOf(restarts)}`].join('; ');
   // The headline of a stop, start or reboot need not add "restarts no node".
   const isTask = parts.some(part => /^(stops|starts|reboots) /.test(part));
@@ -61,12 +61,12 @@ export function headline(
 /**
  * For a plan made from the live machines: returns its headline, its irreversible effects, and the release it replaces.
  */
-export function planNow(
+export function summarizeLivePlan(
   desired: ClusterJson,
   world: World,
   steps: readonly Step[],
 ): { readonly headline: string; readonly dangers: readonly string[]; readonly from: string | undefined } {
-  const v = lookAt(desired, world);
+  const v = readOnlyView(desired, world);
   const nodes = [...v.frontends, ...v.backends];
   const isNew = (address: string): boolean => {
     const there = nodes.filter(({ host }) => host.address === address);
@@ -77,7 +77,7 @@ export function planNow(
     ...desired.hosts.filter(({ address }) => !isNew(address)),
     ...world.leaving.filter(
       ({ address }) =>
-        desired.hosts.every(host => host.address !== address) && !hasMoved(desired.hosts, world, address),
+        desired.hosts.every(host => host.address !== address) && !hasNewAddress(desired.hosts, world, address),
     ),
   ];
   const from = versionChange(v)?.from;
@@ -87,9 +87,9 @@ export function planNow(
   const rows = hostRows(base, desired, steps);
   const dangers =
     base === null
-      ? dataFolders(desired.hosts, address => v.machines.get(address))
-      : leavingText(rows.filter(({ address }) => !hasLeft(v, address)));
-  return { headline: headline(base, desired, rows, steps), dangers, from };
+      ? describeDataFolders(desired.hosts, address => v.machines.get(address))
+      : describeLeavingHosts(rows.filter(({ address }) => !hasLeft(v, address)));
+  return { headline: planHeadline(base, desired, rows, steps), dangers, from };
 }
 
 /** Returns what the restarts of a plan risk, one sentence each: outages, no way back, and a pause for an election. */
@@ -102,9 +102,9 @@ export function rolloutDangers(
   const changesRelease = steps.some(({ action }) => action === 'upgrade' || action === 'downgrade');
   const noWayBack = upgradeWarnings(desired, world);
   return [
-    ...outagesOf(steps),
-    ...(changesRelease && noWayBack.length === 0 ? [RELEASE] : noWayBack),
-    ...(waves.some(({ title }) => title === 'restart the leader') ? [LEADER] : []),
+    ...describeOutages(steps),
+    ...(changesRelease && noWayBack.length === 0 ? [RELEASE_CHANGE_WARNING] : noWayBack),
+    ...(waves.some(({ title }) => title === 'restart the leader') ? [LEADER_RESTART_WARNING] : []),
     ...lostSettings(desired, world, steps),
   ];
 }
@@ -112,23 +112,24 @@ export function rolloutDangers(
 /** Warns of running values that are not in cluster.yaml, because a restart loses them. */
 function lostSettings(desired: ClusterJson, world: World, steps: readonly Step[]): string[] {
   const stopped = stoppedNodes(steps.flatMap(step => step.operations));
-  return sharedDrift(lookAt(desired, world), (_, { key }) => stopped.has(key)).map(
+  return groupDrift(readOnlyView(desired, world), (_, { key }) => stopped.has(key)).map(
     ({ name, running, where, toKeep }) =>
       `${name} = ${running} is not in cluster.yaml, and is lost with the restart of ${where}. ${toKeep}`,
   );
 }
 
-const RELEASE =
+const RELEASE_CHANGE_WARNING =
   'The release changes: try it on a test cluster first. To go back, revert this change; the older release may be unable to read what the newer one wrote.';
-const LEADER = 'The leader restarts: writes and DDL pause for some seconds while another FE is elected.';
+const LEADER_RESTART_WARNING =
+  'The leader restarts: writes and DDL pause for some seconds while another FE is elected.';
 
 /** Whether the cluster has already dropped everything that still runs there. */
-function hasLeft({ rows, leavingFrontends, leavingBackends }: View, address: string): boolean {
+function hasLeft({ rows, leavingFrontends, leavingBackends }: ClusterView, address: string): boolean {
   const nodes = [...leavingFrontends, ...leavingBackends].filter(({ host }) => host.address === address);
   return rows !== null && nodes.length > 0 && nodes.every(({ row }) => row === null);
 }
 
-export function leavingText(hosts: readonly HostRow[]): string[] {
+export function describeLeavingHosts(hosts: readonly HostRow[]): string[] {
   const gone = hosts.filter(host => host.change === 'gone' && !host.isIdle);
   const drains = gone.some(({ role }) => role.includes('BE')) ? ' BEs are drained first, which may take days.' : '';
   return gone.length === 0
@@ -162,13 +163,13 @@ function toolTexts(steps: readonly Step[]): string[] {
 
 /** Nodes that are added, removed, converted, stopped or started on machines that stay. */
 function nodeTexts(steps: readonly Step[]): string[] {
-  const nodes = (...actions: Action[]): string[] =>
+  const nodes = (...actions: StepAction[]): string[] =>
     steps.filter(step => actions.includes(step.action)).map(step => `${step.service} on ${step.host}`);
   const [converted, removed] = [nodes('convert'), nodes('remove', 'drop')];
   const others = (names: readonly string[]): string[] => names.filter(name => !converted.includes(name));
   const clause = (verb: string, names: readonly string[], after = ''): string[] =>
     names.length === 0 ? [] : [`${verb} ${listed(names)}${after}`];
-  const counts = (verb: string, action: Action, after = ''): string[] => {
+  const counts = (verb: string, action: StepAction, after = ''): string[] => {
     const all = steps.filter(
       step => step.action === action && ![...converted, ...removed].includes(`${step.service} on ${step.host}`),
     );
@@ -199,7 +200,7 @@ const sqlTexts = (all: readonly Step[]): string[] =>
     return entry.headline?.({ reasons, hosts: listed(steps.flatMap(({ host }) => host ?? [])) }) ?? [];
   });
 
-function hostText(verb: string, steps: readonly Step[], action: Action): string[] {
+function hostText(verb: string, steps: readonly Step[], action: StepAction): string[] {
   const where = steps.filter(step => step.action === action).flatMap(step => step.host ?? []);
   return where.length === 0 ? [] : [`${verb} ${listed(where)}`];
 }
@@ -219,4 +220,4 @@ function reasonOf(steps: readonly Step[]): string {
   return isChange && others.length === 0 ? ` (${reason})` : '';
 }
 
-const listed = (names: readonly string[]): string => someNames([...new Set(names)], SHOWN);
+const listed = (names: readonly string[]): string => abbreviateList([...new Set(names)], SHOWN);

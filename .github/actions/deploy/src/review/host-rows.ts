@@ -1,5 +1,5 @@
 import type { BeService, ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { computes, isIdle, isProxy, openedPorts } from '../world/place.ts';
+import { hasNoNodes, isComputeService, isProxy, openedPorts } from '../world/place.ts';
 import { type Step, stepTitle } from '../world/step.ts';
 
 type HostChange = 'new' | 'changed' | 'unchanged' | 'gone' | 'maintenance';
@@ -30,7 +30,7 @@ export function hostRows(base: ClusterJson | null, head: ClusterJson, steps: rea
 }
 
 function rowOf(host: CompiledHost, change: HostChange, what: readonly string[]): HostRow {
-  return { address: host.address, change, role: roleText(host), isIdle: isIdle(host), ports: portText(host), what };
+  return { address: host.address, change, role: roleText(host), isIdle: hasNoNodes(host), ports: portText(host), what };
 }
 
 const whatHappens = (steps: readonly Step[], address: string): string[] =>
@@ -50,7 +50,7 @@ const toolRoles = ({ tools = [] }: CompiledHost): string[] => [
 const roleText = (host: CompiledHost): string =>
   [...(host.fe === null ? [] : [`FE ${host.fe.role}`]), ...host.be.map(kindOf), ...toolRoles(host)].join(', ');
 
-const kindOf = (be: BeService): string => (computes(be) ? 'CN' : 'BE');
+const kindOf = (be: BeService): string => (isComputeService(be) ? 'CN' : 'BE');
 
 const portText = (host: CompiledHost): string =>
   [

@@ -1,12 +1,12 @@
 import { expectedSeconds } from '../plan/timeline.ts';
-import { span } from '../verify/time-span.ts';
+import { roughDuration } from '../verify/time-span.ts';
 import type { Step } from '../world/step.ts';
 
 /**
  * Returns `moves the data of 3 BEs to /data1/be, one at a time, about 40 min`; [] if no data moves.
  * @param nodesOf counts the nodes of steps: `3 BEs`
  */
-export function movedData(steps: readonly Step[], nodesOf: (steps: readonly Step[]) => string): string[] {
+export function dataMoveClauses(steps: readonly Step[], nodesOf: (steps: readonly Step[]) => string): string[] {
   const moves = steps.flatMap(step =>
     step.operations.flatMap(one => (one.kind === 'moveData' ? [{ step, folders: one.folders }] : [])),
   );
@@ -20,6 +20,6 @@ export function movedData(steps: readonly Step[], nodesOf: (steps: readonly Step
   // Without the size of the data, nobody knows how long its copy takes.
   const isKnown = steps.some(step => step.operations.some(one => one.kind === 'copyData' && (one.bytes ?? 0) > 0));
   return [
-    `moves the data of ${nodesOf(moving)} to ${where}${moves.length === 1 ? '' : ', one at a time'}${isKnown ? `, about ${span(seconds)}` : ''}`,
+    `moves the data of ${nodesOf(moving)} to ${where}${moves.length === 1 ? '' : ', one at a time'}${isKnown ? `, about ${roughDuration(seconds)}` : ''}`,
   ];
 }

@@ -1,22 +1,22 @@
 import { hostFolder } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { plural } from '#compiler/diagnostics/counted.ts';
-import { changesSince } from '#compiler/emit/kept-digests.ts';
-import { placesOf } from '../world/place.ts';
-import type { Sides } from './sides.ts';
+import { containerChangesSince } from '#compiler/emit/kept-digests.ts';
+import { placementsOf } from '../world/place.ts';
+import type { BaseAndHead } from './sides.ts';
 
 /**
  * Describes what an update of this program changes for nodes that it does not restart: `3 BEs take over shorter logs at
  * their next restart`.
  * @returns '' if no node waits for anything
  */
-export function atNextRestart({ base, head, baseFiles, headFiles }: Sides): string {
+export function describeChangesAtNextRestart({ base, head, baseFiles, headFiles }: BaseAndHead): string {
   if (base === null) return '';
-  const changes = changesSince(baseFiles);
+  const changes = containerChangesSince(baseFiles);
   const before = digestsOf(base);
   const changed = (address: string, path: string): boolean =>
-    settings(baseFiles, address, path) !== settings(headFiles, address, path);
-  const { frontends, backends } = placesOf(head.hosts);
+    withoutComments(baseFiles, address, path) !== withoutComments(headFiles, address, path);
+  const { frontends, backends } = placementsOf(head.hosts);
   const waiting = [...frontends, ...backends].filter(
     ({ key, host, service }) =>
       before.get(key) === service.digest &&
@@ -34,10 +34,10 @@ export function atNextRestart({ base, head, baseFiles, headFiles }: Sides): stri
 }
 
 const digestsOf = ({ hosts }: ClusterJson): ReadonlyMap<string, string> => {
-  const { frontends, backends } = placesOf(hosts);
+  const { frontends, backends } = placementsOf(hosts);
   return new Map([...frontends, ...backends].map(({ key, service }) => [key, service.digest]));
 };
 
 /** The text of a file without comments and blank lines. */
-const settings = (files: ReadonlyMap<string, string>, address: string, path: string): string =>
+const withoutComments = (files: ReadonlyMap<string, string>, address: string, path: string): string =>
   (files.get(`${hostFolder(address)}/${path}`) ?? '').replace(/^\s*(#.*)?\n/gm, '');

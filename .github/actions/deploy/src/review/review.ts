@@ -1,30 +1,30 @@
 import { hostFolder } from '#compiler/contract/address.ts';
 import { plural } from '#compiler/diagnostics/counted.ts';
-import { DIGESTS, readDigests } from '#compiler/emit/kept-digests.ts';
+import { DIGESTS_FILE, parseDigestsFile } from '#compiler/emit/kept-digests.ts';
 import type { Problem } from '../error.ts';
-import { type Impact, impacts } from '../plan/impact.ts';
+import { type WaveImpact, waveImpacts } from '../plan/impact.ts';
 import { makePlan } from '../plan/plan.ts';
-import { type Bar, timeline } from '../plan/timeline.ts';
-import { changedDefinitions } from '../world/changed-definitions.ts';
-import { liveChanges } from '../world/live-changes.ts';
-import { limitIn, memoryChanges } from '../world/memory-changes.ts';
-import { type RowContract, rowContract } from '../world/row-contract.ts';
-import { convergeAll } from '../world/situation.ts';
+import { planTimeline, type TimelineBar } from '../plan/timeline.ts';
+import { describeDefinitionChanges } from '../world/changed-definitions.ts';
+import { findLiveChanges } from '../world/live-changes.ts';
+import { findMemoryChanges, memoryLimitInEnv } from '../world/memory-changes.ts';
+import { type ExpectedRowChanges, expectedRowChanges } from '../world/row-contract.ts';
+import { FULL_DEPLOY } from '../world/situation.ts';
 import type { Step } from '../world/step.ts';
 import type { World } from '../world/world.ts';
-import { type FileChange, fileChanges, settingsBetween } from './file-changes.ts';
-import { headline, leavingText, rolloutDangers } from './headline.ts';
+import { confChangesByFile, type FileChange, fileChanges } from './file-changes.ts';
+import { describeLeavingHosts, planHeadline, rolloutDangers } from './headline.ts';
 import { type HostRow, hostRows } from './host-rows.ts';
-import { atNextRestart } from './next-restart.ts';
-import { readDifferently } from './read-differently.ts';
-import { type SettingChange, settingChanges } from './setting-changes.ts';
-import type { Sides } from './sides.ts';
-import { worldOf } from './world-of.ts';
+import { describeChangesAtNextRestart } from './next-restart.ts';
+import { booleanSpellingWarnings } from './read-differently.ts';
+import { type DeploySettingChange, deploySettingChanges } from './setting-changes.ts';
+import type { BaseAndHead } from './sides.ts';
+import { assumedWorld } from './world-of.ts';
 
 export interface ReviewedWave {
   readonly title: string;
   readonly steps: readonly Omit<Step, 'gates'>[];
-  readonly impact: Impact | null;
+  readonly impact: WaveImpact | null;
 }
 
 /** Everything that a pull request would do if the machines match its base. */
@@ -35,16 +35,16 @@ export interface Review {
   readonly nothing: boolean;
   readonly hosts: readonly HostRow[];
   readonly waves: readonly ReviewedWave[];
-  readonly rows: RowContract;
+  readonly rows: ExpectedRowChanges;
   /** The expected time of each step. */
-  readonly timeline: readonly Bar[];
+  readonly timeline: readonly TimelineBar[];
   /** One sentence each. */
   readonly dangers: readonly string[];
   /** Reasons why no deploy can do this, or all of it. */
   readonly problems: readonly Problem[];
   /** Changes that a deploy leaves for later, each with what would allow it. */
   readonly waiting: readonly Problem[];
-  readonly settings: readonly SettingChange[];
+  readonly settings: readonly DeploySettingChange[];
   readonly changes: readonly FileChange[];
   readonly digest: string;
 }
@@ -53,23 +53,23 @@ export interface Review {
  * Reviews a change without looking at any machine.
  * @param trust one sentence for each change of the trusted host keys
  */
-export function review(sides: Sides, trust: readonly string[] = []): Review {
+export function reviewChange(sides: BaseAndHead, trust: readonly string[] = []): Review {
   const { base, head, baseFiles, headFiles } = sides;
-  const world = withSettings(worldOf(base, head), sides);
-  const plan = makePlan(head, world, convergeAll);
+  const world = withSettings(assumedWorld(base, head), sides);
+  const plan = makePlan(head, world, FULL_DEPLOY);
   // In a healthy cluster, a postponed change stays postponed, so it counts as a problem. The exceptions: a person may
   // allow an outage, and another FE may become the leader.
   const never = plan.waiting.filter(({ code }) => code !== 'E_OUTAGE' && code !== 'E_LEADER');
   const problems = [...plan.problems, ...never];
   const waiting = plan.waiting.filter(one => !never.includes(one));
-  const impact = impacts(head, plan);
+  const impact = waveImpacts(head, plan);
   const waves = plan.waves.map(({ title, steps }, at) => ({ title, steps, impact: impact[at] ?? null }));
   const steps = waves.flatMap(wave => wave.steps);
   const hosts = hostRows(base, head, steps);
   const changes = fileChanges(baseFiles, headFiles);
-  const settings = settingChanges(base, head);
+  const settings = deploySettingChanges(base, head);
   const left = problems.length + waiting.length;
-  const later = atNextRestart(sides);
+  const later = describeChangesAtNextRestart(sides);
   const idle = waves.length === 0 && left === 0 && hosts.every(host => host.change !== 'gone');
   return {
     // The old name finds the existing comment of a pull request that renames the cluster.
@@ -78,18 +78,18 @@ export function review(sides: Sides, trust: readonly string[] = []): Review {
       problems.length > 0
         ? refused(problems)
         : [
-            headline(base, head, hosts, steps, { settings: settings.length, trust: trust.length }),
+            planHeadline(base, head, hosts, steps, { settings: settings.length, trust: trust.length }),
             ...(later === '' ? [] : [later]),
             ...(waiting.length === 0 ? [] : [`leaves ${plural(waiting.length, 'change')} for later`]),
           ].join('; '),
     nothing: idle && settings.length === 0 && trust.length === 0,
     hosts,
     waves,
-    rows: rowContract(world, plan.end),
-    timeline: timeline(plan.waves),
+    rows: expectedRowChanges(world, plan.end),
+    timeline: planTimeline(plan.waves),
     dangers: [
       ...trust,
-      ...readDifferently(sides),
+      ...booleanSpellingWarnings(sides),
       ...settings.flatMap(setting => setting.danger ?? []),
       ...dangers(waves, hosts),
       ...rolloutDangers(head, world, waves),
@@ -102,18 +102,22 @@ export function review(sides: Sides, trust: readonly string[] = []): Review {
   };
 }
 
-function withSettings(world: World, { head, baseFiles, headFiles }: Sides): World {
-  const from = (files: Sides['headFiles']) => (address: string, path: string) =>
+function withSettings(world: World, { head, baseFiles, headFiles }: BaseAndHead): World {
+  const from = (files: BaseAndHead['headFiles']) => (address: string, path: string) =>
     files.get(`${hostFolder(address)}/${path}`);
-  const texts = { wanted: from(headFiles), now: from(baseFiles), known: readDigests(headFiles.get(DIGESTS) ?? '') };
+  const texts = {
+    wanted: from(headFiles),
+    now: from(baseFiles),
+    known: parseDigestsFile(headFiles.get(DIGESTS_FILE) ?? ''),
+  };
   return {
     ...world,
-    changed_settings: settingsBetween(baseFiles, headFiles),
-    changed_definitions: changedDefinitions(head.hosts, texts),
-    live_changes: liveChanges(head, texts, world),
-    memory_changes: memoryChanges(
+    changed_settings: confChangesByFile(baseFiles, headFiles),
+    changed_definitions: describeDefinitionChanges(head.hosts, texts),
+    live_changes: findLiveChanges(head, texts, world),
+    memory_changes: findMemoryChanges(
       head,
-      { ...texts, limitNow: (address, service) => limitIn(texts.now(address, '.env'), service) },
+      { ...texts, limitNow: (address, service) => memoryLimitInEnv(texts.now(address, '.env'), service) },
       world,
     ),
   };
@@ -132,5 +136,5 @@ function dangers(waves: readonly ReviewedWave[], hosts: readonly HostRow[]): str
       : [
           `${drained.map(step => `${step.service} on ${step.host}`).join(', ')} will be taken out once their tablets are on other BEs, which may take days.`,
         ];
-  return [...leavingText(hosts), ...drains];
+  return [...describeLeavingHosts(hosts), ...drains];
 }

@@ -1,10 +1,10 @@
 import { hostPort } from '#compiler/contract/address.ts';
-import type { Bastion, ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { BastionAccess, ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { groupBy } from '../group-by.ts';
-import { ROOT } from '../world/place.ts';
+import { ROOT_USER } from '../world/place.ts';
 
 /** A change that is in no file of a machine, but that affects the deploy. */
-export interface SettingChange {
+export interface DeploySettingChange {
   /** Name in cluster.yaml: `allow_outage`, `ssh.host_key`. */
   readonly name: string;
   /** [] for a setting of the whole cluster. */
@@ -20,7 +20,7 @@ type Values = Readonly<Record<string, string>>;
 const NONE = 'none';
 
 /** Returns the settings that differ, with equal changes of many machines as one. New machines are left out. */
-export function settingChanges(base: ClusterJson | null, head: ClusterJson): SettingChange[] {
+export function deploySettingChanges(base: ClusterJson | null, head: ClusterJson): DeploySettingChange[] {
   if (base === null) return [];
   const before = new Map(base.hosts.map(host => [host.address, host]));
   const ofEach = head.hosts.flatMap(host => {
@@ -50,7 +50,7 @@ const ofCluster = ({
 }: ClusterJson): Values => ({
   allow_outage: String(allow_outage),
   interrupt_jobs: String(interrupt_jobs !== false),
-  'starrocks.user': user ?? ROOT,
+  'starrocks.user': user ?? ROOT_USER,
   'starrocks.password': password_env ?? NONE,
   ...(login !== undefined && { 'images.login': `${login.user} with ${login.password_env} at ${login.registry}` }),
   ...Object.fromEntries(Object.entries(timeouts).map(([name, seconds]) => [`timeouts.${name}`, `${seconds} s`])),
@@ -69,17 +69,17 @@ const ofHost = ({ ssh, maintenance, disks_lost, root_disk, location }: CompiledH
   'labels.location': location ?? NONE,
 });
 
-const bastionText = (bastion: Bastion | null): string =>
+const bastionText = (bastion: BastionAccess | null): string =>
   bastion === null
     ? NONE
     : `${bastion.user}@${hostPort(bastion.host, bastion.port)}${bastion.host_key === null ? '' : ` ${bastion.host_key}`}`;
 
-type Told = Omit<SettingChange, 'danger'>;
+type BareChange = Omit<DeploySettingChange, 'danger'>;
 
-const of = ({ hosts }: Told): string => hosts.join(', ');
+const of = ({ hosts }: BareChange): string => hosts.join(', ');
 
 /** These changes can allow an outage, or send a deploy with its key and password to another machine. */
-const DANGERS: Readonly<Record<string, (change: Told) => string | null>> = {
+const DANGERS: Readonly<Record<string, (change: BareChange) => string | null>> = {
   allow_outage: ({ after }) =>
     after === 'true'
       ? 'allow_outage is switched on: a deploy then runs steps that make the cluster unavailable, instead of refusing them.'

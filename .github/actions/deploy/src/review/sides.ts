@@ -1,7 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 
 /** generated/ before and after a change. */
-export interface Sides {
+export interface BaseAndHead {
   /** null if there is no cluster yet. */
   readonly base: ClusterJson | null;
   readonly head: ClusterJson;

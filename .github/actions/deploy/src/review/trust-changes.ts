@@ -17,7 +17,11 @@ const linesOf = (text: string): Line[] =>
  * Returns one sentence for added and one for removed host keys. The deploy trusts any machine that has an added key.
  * @param fingerprint returns the fingerprint of a key's base64 text
  */
-export function trustChanges(before: string, after: string, fingerprint: (base64: string) => string): string[] {
+export function describeHostKeyChanges(
+  before: string,
+  after: string,
+  fingerprint: (base64: string) => string,
+): string[] {
   const [old, now] = [linesOf(before), linesOf(after)];
   const added = without(now, old);
   const gone = without(old, now);

@@ -1,34 +1,34 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { unfold } from '../plan/plan.ts';
-import { reviewedWorld } from '../world/by-sql/table.ts';
+import { simulateRun } from '../plan/plan.ts';
+import { withReviewedSqlState } from '../world/by-sql/table.ts';
 import { freshMachine, freshWorld } from '../world/fresh-world.ts';
-import { leavingBetween } from '../world/leaving-between.ts';
-import { convergeAll } from '../world/situation.ts';
+import { removedServicesByHost } from '../world/leaving-between.ts';
+import { FULL_DEPLOY } from '../world/situation.ts';
 import { known, nodeKey, unknown, type World } from '../world/world.ts';
 
 /** The healthy cluster that `base` declares, with the founding FE as leader. */
-function running(base: ClusterJson): World {
+function healthyWorldOf(base: ClusterJson): World {
   // Nodes on a machine in maintenance may still run.
   const hosts = base.hosts.map(host => ({ ...host, maintenance: false }));
-  return unfold({ ...base, hosts }, freshWorld(base), convergeAll).end;
+  return simulateRun({ ...base, hosts }, freshWorld(base), FULL_DEPLOY).end;
 }
 
 /**
  * Returns the world that a deploy of `head` would find if the machines match `base`. New machines are empty. It has the
  * old name and ports, so that the planner can refuse to change them.
  */
-export function worldOf(base: ClusterJson | null, head: ClusterJson): World {
-  if (base === null) return maintained(head, freshWorld(head));
-  const before = askedBy(head, base, running(base));
+export function assumedWorld(base: ClusterJson | null, head: ClusterJson): World {
+  if (base === null) return withMaintenance(head, freshWorld(head));
+  const before = asSeenByHead(head, base, healthyWorldOf(base));
   const fresh = known(freshMachine(Number.POSITIVE_INFINITY));
-  const leaving = leavingBetween(base, head);
+  const leaving = removedServicesByHost(base, head);
   const addresses = new Set([...head.hosts, ...leaving].map(host => host.address));
   const hosts = [...addresses].map(address => [address, before.hosts[address] ?? fresh]);
-  return maintained(head, { ...before, leaving, hosts: Object.fromEntries(hosts) });
+  return withMaintenance(head, { ...before, leaving, hosts: Object.fromEntries(hosts) });
 }
 
 /** A real cluster keeps its old name, http_port and storage volume, and its FEs do not answer on a new query_port. */
-function askedBy(head: ClusterJson, base: ClusterJson, world: World): World {
+function asSeenByHead(head: ClusterJson, base: ClusterJson, world: World): World {
   const marker = { cluster: base.cluster, repository: 'this repository', commit: '', run: '', time: '' };
   const hosts = Object.entries(world.hosts).map(([address, answer]) => {
     if (!answer.known) return [address, answer];
@@ -48,10 +48,10 @@ function askedBy(head: ClusterJson, base: ClusterJson, world: World): World {
   }
   const raw = { HttpPort: String(base.fe_ports.http_port) };
   const frontends = world.cluster.value.frontends.map(row => ({ ...row, raw }));
-  return reviewedWorld({ ...marked, cluster: known({ ...world.cluster.value, frontends }) }, base, head);
+  return withReviewedSqlState({ ...marked, cluster: known({ ...world.cluster.value, frontends }) }, base, head);
 }
 
-const maintained = (head: ClusterJson, world: World): World => ({
+const withMaintenance = (head: ClusterJson, world: World): World => ({
   ...world,
   hosts: {
     ...world.hosts,

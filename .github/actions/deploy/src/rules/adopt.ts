@@ -1,21 +1,21 @@
 import type { Problem } from '../error.ts';
-import { dataOf } from '../world/data-moves.ts';
-import { computes, shownPorts } from '../world/place.ts';
-import type { Node, View } from '../world/situation.ts';
-import { reachable } from '../world/situation.ts';
-import type { Next } from '../world/step.ts';
-import type { HandMade } from '../world/world.ts';
-import { blockedBy, step, wave } from './rule.ts';
+import { dataFoldersOf } from '../world/data-moves.ts';
+import { declaredAndShownPorts, isComputeService } from '../world/place.ts';
+import type { ClusterNode, ClusterView } from '../world/situation.ts';
+import { isSelectedAndReachable } from '../world/situation.ts';
+import type { PlannerDecision } from '../world/step.ts';
+import type { HandMadeContainer } from '../world/world.ts';
+import { nodeStep, refuseIfAny, waveOrNull } from './rule.ts';
 
-interface Found {
-  readonly node: Node;
-  readonly hand: HandMade;
+interface AdoptionCandidate {
+  readonly node: ClusterNode;
+  readonly hand: HandMadeContainer;
 }
 
-const found = (v: View): Found[] =>
-  [...v.frontends, ...v.backends].flatMap((node): Found[] => {
+const adoptionCandidates = (v: ClusterView): AdoptionCandidate[] =>
+  [...v.frontends, ...v.backends].flatMap((node): AdoptionCandidate[] => {
     const hand = node.machine?.by_hand.find(one => one.service === node.service.name);
-    return !reachable(node) || hand === undefined || node.container !== null ? [] : [{ node, hand }];
+    return !isSelectedAndReachable(node) || hand === undefined || node.container !== null ? [] : [{ node, hand }];
   });
 
 const notAdopted = (host: string, message: string, hint: string): Problem => ({
@@ -27,10 +27,10 @@ const notAdopted = (host: string, message: string, hint: string): Problem => ({
 });
 
 /** Returns each difference between the running container and the one that a deploy would create, as a clause. */
-function differences(v: View, { node, hand }: Found): string[] {
+function differences(v: ClusterView, { node, hand }: AdoptionCandidate): string[] {
   const { service, row } = node;
   const rows = v.rows?.frontends[0];
-  const data = dataOf(service);
+  const data = dataFoldersOf(service);
   const id =
     service.kind === 'fe'
       ? (node.machine?.fe.cluster_id ?? null)
@@ -43,7 +43,7 @@ function differences(v: View, { node, hand }: Found): string[] {
       ? []
       : [`its restart policy is ${hand.restart_policy}: run docker update --restart unless-stopped ${hand.service}`]),
     // A compute node has only a cache.
-    ...(computes(service)
+    ...(isComputeService(service)
       ? []
       : otherData(
           data.map(folder => folder.host),
@@ -70,15 +70,15 @@ function otherData(wanted: readonly string[], found: readonly (string | null)[])
 }
 
 /** The row shows which ports the running BE really uses. */
-function portsOf({ service, row }: Node): string[] {
+function portsOf({ service, row }: ClusterNode): string[] {
   if (row === null || service.kind === 'fe' || !('be_port' in row)) return [];
-  return shownPorts(service, row)
+  return declaredAndShownPorts(service, row)
     .filter(([, wanted, is]) => is !== wanted)
     .map(([name, wanted, is]) => `${name} is ${is} instead of ${wanted}`);
 }
 
 /** Services on an unreachable machine cannot be compared with cluster.yaml, so they cannot be adopted. */
-function unseen(v: View): Problem[] {
+function unreachableProblems(v: ClusterView): Problem[] {
   const nodes = [...v.frontends, ...v.backends].filter(
     node => node.selected && node.machine === null && !node.host.maintenance,
   );
@@ -92,9 +92,9 @@ function unseen(v: View): Problem[] {
 }
 
 /** Compose would start a second container beside one whose name is not the service's name. */
-function misnamed(v: View): Problem[] {
+function misnamedContainerProblems(v: ClusterView): Problem[] {
   const machines = new Map(
-    [...v.frontends, ...v.backends].filter(reachable).map(node => [node.host.address, node.machine]),
+    [...v.frontends, ...v.backends].filter(isSelectedAndReachable).map(node => [node.host.address, node.machine]),
   );
   return [...machines].flatMap(([host, machine]) =>
     (machine?.strangers ?? [])
@@ -110,18 +110,18 @@ function misnamed(v: View): Problem[] {
 }
 
 /** Refuses to adopt anything while any container differs. Otherwise this tool would manage only half of the cluster. */
-export function refuseDifferent(v: View): Next | null {
-  const away = unseen(v);
+export function refuseMismatchedContainers(v: ClusterView): PlannerDecision | null {
+  const away = unreachableProblems(v);
   if (away.length > 0) return { kind: 'blocked', problems: away };
-  const strange = misnamed(v);
+  const strange = misnamedContainerProblems(v);
   if (strange.length > 0) return { kind: 'blocked', problems: strange };
-  const [first] = found(v);
+  const [first] = adoptionCandidates(v);
   if (first !== undefined && v.rows === null) {
     const message = 'No FE answers, so the cluster that these containers belong to is unknown.';
     const hint = 'Start the cluster the usual way, check that root can log in, and adopt again.';
-    return blockedBy([notAdopted(first.node.host.address, message, hint)]);
+    return refuseIfAny([notAdopted(first.node.host.address, message, hint)]);
   }
-  const problems = found(v).flatMap(one => {
+  const problems = adoptionCandidates(v).flatMap(one => {
     const differ = differences(v, one);
     if (differ.length === 0) return [];
     const { host, service } = one.node;
@@ -131,15 +131,15 @@ export function refuseDifferent(v: View): Next | null {
       'Change cluster.yaml to match the machine, run `npm run compile`, and adopt again. Nothing was changed.',
     );
   });
-  return blockedBy(problems);
+  return refuseIfAny(problems);
 }
 
 /** Adopts without a restart. The next change of a service replaces its container on the same data. */
-export const takeOver = (v: View): Next | null =>
-  wave(
+export const adoptContainers = (v: ClusterView): PlannerDecision | null =>
+  waveOrNull(
     'adopt the running containers',
-    found(v).map(({ node, hand }) =>
-      step(node, 'adopt', 'it matches cluster.yaml', [
+    adoptionCandidates(v).map(({ node, hand }) =>
+      nodeStep(node, 'adopt', 'it matches cluster.yaml', [
         {
           kind: 'adopt',
           host: node.host.address,

@@ -1,9 +1,21 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
-import type { Node, View } from '../world/situation.ts';
-import { ailingBackends, arriving, current, keptRunning, reachable, running, up } from '../world/situation.ts';
-import type { Next } from '../world/step.ts';
+import type { ClusterNode, ClusterView } from '../world/situation.ts';
+import {
+  isContainerRunning,
+  isNodeUp,
+  isRunningOrRestarting,
+  isSelectedAndReachable,
+  isUpToDate,
+  mayBeJoining,
+  unhealthyBackends,
+} from '../world/situation.ts';
+import type { PlannerDecision } from '../world/step.ts';
 
-export const awaitNodes = (nodes: readonly Node[], service: ServiceName, limit: number): Next | null => {
+export const awaitNodes = (
+  nodes: readonly ClusterNode[],
+  service: ServiceName,
+  limit: number,
+): PlannerDecision | null => {
   if (nodes.length === 0) return null;
   const names = nodes.map(node => node.key).join(', ');
   return {
@@ -15,50 +27,62 @@ export const awaitNodes = (nodes: readonly Node[], service: ServiceName, limit: 
   };
 };
 
-export function awaitFrontends(v: View): Next | null {
+export function awaitFrontends(v: ClusterView): PlannerDecision | null {
   const coming = v.frontends.filter(
-    node => reachable(node) && keptRunning(node) && awaited(v, node) && !up(node, v.memory),
+    node =>
+      isSelectedAndReachable(node) &&
+      isRunningOrRestarting(node) &&
+      onlyNeedsTime(v, node) &&
+      !isNodeUp(node, v.memory),
   );
   return awaitReady(v, coming);
 }
 
 /** Nothing is left to do for the node except to wait. */
-const awaited = (v: View, node: Node): boolean =>
-  current(node) || arriving(node) || v.memory.started[node.key] !== undefined;
+const onlyNeedsTime = (v: ClusterView, node: ClusterNode): boolean =>
+  isUpToDate(node) || mayBeJoining(node) || v.memory.started[node.key] !== undefined;
 
 /** Waits for FEs or BEs, with the timeout for the kind of the first node. */
-function awaitReady({ desired: { timeouts } }: View, nodes: readonly Node[]): Next | null {
+function awaitReady({ desired: { timeouts } }: ClusterView, nodes: readonly ClusterNode[]): PlannerDecision | null {
   const [first] = nodes;
   if (first === undefined) return null;
   return awaitNodes(nodes, first.service.name, first.service.kind === 'fe' ? timeouts.fe_ready : timeouts.be_ready);
 }
 
 /** Waits for every node that this run started, even if its definition is not the current one. */
-export function awaitStarted(v: View): Next | null {
+export function awaitStartedNodes(v: ClusterView): PlannerDecision | null {
   const coming = [...v.frontends, ...v.backends].filter(
-    node => v.memory.started[node.key] !== undefined && keptRunning(node) && node.row !== null && !up(node, v.memory),
+    node =>
+      v.memory.started[node.key] !== undefined &&
+      isRunningOrRestarting(node) &&
+      node.row !== null &&
+      !isNodeUp(node, v.memory),
   );
   return awaitReady(v, coming);
 }
 
 /** Waits for all nodes of a machine that has rebooted, also for those that this run did not start. */
-export function awaitRebooted(v: View): Next | null {
+export function awaitRebootedNodes(v: ClusterView): PlannerDecision | null {
   const coming = [...v.frontends, ...v.backends].filter(
-    node => reachable(node) && node.machine?.reboot === 'back' && node.row !== null && !up(node, v.memory),
+    node =>
+      isSelectedAndReachable(node) && node.machine?.reboot === 'back' && node.row !== null && !isNodeUp(node, v.memory),
   );
   return awaitReady(v, coming);
 }
 
 /** Waits for nodes that were just added, by this run or an earlier one: their rows have no heartbeat yet. */
-export function awaitRegistered(v: View): Next | null {
+export function awaitFirstHeartbeats(v: ClusterView): PlannerDecision | null {
   const coming = [...v.frontends, ...v.backends].filter(
-    node => reachable(node) && running(node) && node.row !== null && node.row.last_heartbeat === null,
+    node =>
+      isSelectedAndReachable(node) && isContainerRunning(node) && node.row !== null && node.row.last_heartbeat === null,
   );
   const [first] = coming;
   return first === undefined ? null : awaitNodes(coming, first.service.name, v.desired.timeouts.fe_ready);
 }
 
-export function awaitBackends(v: View): Next | null {
-  const coming = ailingBackends(v).filter(node => reachable(node) && keptRunning(node) && awaited(v, node));
+export function awaitBackends(v: ClusterView): PlannerDecision | null {
+  const coming = unhealthyBackends(v).filter(
+    node => isSelectedAndReachable(node) && isRunningOrRestarting(node) && onlyNeedsTime(v, node),
+  );
   return awaitReady(v, coming);
 }

@@ -1,13 +1,21 @@
-import { someNames } from '#compiler/diagnostics/counted.ts';
-import { SINCE } from '#compiler/releases/release-table.ts';
-import { blacklistings, blacklistOf, notedFrontends } from '../world/blacklists.ts';
-import { runsAtLeast } from '../world/graceful-exit.ts';
+import { abbreviateList } from '#compiler/diagnostics/counted.ts';
+import { FIRST_RELEASE_WITH } from '#compiler/releases/release-table.ts';
+import { blacklistingsOf, blacklistOf, recordedBlacklistFrontends } from '../world/blacklists.ts';
+import { runsReleaseAtLeast } from '../world/graceful-exit.ts';
 import type { Operation } from '../world/operation.ts';
-import { identityOf } from '../world/place.ts';
-import { type BeNode, computing, holders, members, reachable, up, type View } from '../world/situation.ts';
-import type { Next, Step } from '../world/step.ts';
+import { nodeIdentity } from '../world/place.ts';
+import {
+  allBackends,
+  allFrontends,
+  type BeNode,
+  type ClusterView,
+  isComputeNode,
+  isNodeUp,
+  isSelectedAndReachable,
+} from '../world/situation.ts';
+import type { PlannerDecision, Step } from '../world/step.ts';
 import { nodeKey } from '../world/world.ts';
-import { step, wave } from './rule.ts';
+import { nodeStep, waveOrNull } from './rule.ts';
 
 /*
  * Writes fail if their BE stops, and an FE keeps choosing a BE until the leader has missed its heartbeats. So before a
@@ -16,50 +24,56 @@ import { step, wave } from './rule.ts';
  */
 
 /** Returns why the BE must stop without being blacklisted first, as one clause; null if no reason is known. */
-export function whyNotBlacklisted(v: View, node: BeNode): string | null {
+export function whyCannotBlacklist(v: ClusterView, node: BeNode): string | null {
   const { blacklist_denied, low_replica_tables: tables } = v.world;
   if (blacklist_denied === true) return `\`GRANT BLACKLIST ON SYSTEM TO USER '${v.desired.user}'\` is missing`;
-  if (computing(node)) {
-    const isOld = members(v).some(fe => up(fe, v.memory) && !runsAtLeast(fe, SINCE.computeNodeBlacklist));
-    return isOld ? `StarRocks before ${SINCE.computeNodeBlacklist} has no blacklist for compute nodes` : null;
+  if (isComputeNode(node)) {
+    const isOld = allFrontends(v).some(
+      fe => isNodeUp(fe, v.memory) && !runsReleaseAtLeast(fe, FIRST_RELEASE_WITH.computeNodeBlacklist),
+    );
+    return isOld
+      ? `StarRocks before ${FIRST_RELEASE_WITH.computeNodeBlacklist} has no blacklist for compute nodes`
+      : null;
   }
   // Tables with few replicas need the BE. They would fail for longer than its restart takes, and after a killed run
   // until the next run.
   if (tables === undefined) return null;
   if (!tables.known) return `it is unknown whether each table has three replicas (${tables.reason})`;
-  return tables.value.length === 0 ? null : `tables have fewer than three replicas (${someNames(tables.value, 3)})`;
+  return tables.value.length === 0
+    ? null
+    : `tables have fewer than three replicas (${abbreviateList(tables.value, 3)})`;
 }
 
 /** Returns the FEs that should blacklist the BE before it stops, except those where a person has done so already. */
-function frontendsToTell(v: View, node: BeNode): readonly string[] {
+function frontendsToTell(v: ClusterView, node: BeNode): readonly string[] {
   const { world } = v;
-  if (world.blacklists === undefined || !up(node, v.memory) || whyNotBlacklisted(v, node) !== null) return [];
-  const theirs = blacklistings(world, node).filter(({ by }) => by === 'person');
-  return members(v)
+  if (world.blacklists === undefined || !isNodeUp(node, v.memory) || whyCannotBlacklist(v, node) !== null) return [];
+  const theirs = blacklistingsOf(world, node).filter(({ by }) => by === 'person');
+  return allFrontends(v)
     .map(({ host }) => host.address)
     .filter(address => blacklistOf(world, address) !== null && theirs.every(({ frontend }) => frontend !== address));
 }
 
 /** Returns the operations that take the BE out of queries and writes; [] if it is not up, or cannot be blacklisted. */
-export function takeOut(v: View, node: BeNode): readonly Operation[] {
+export function blacklistOperations(v: ClusterView, node: BeNode): readonly Operation[] {
   const frontends = frontendsToTell(v, node);
   if (frontends.length === 0) return [];
   return [
-    note(node, [...new Set([...notedFrontends(node), ...frontends])]),
-    { kind: 'sql', statement: { kind: 'addToBlacklist', ...identityOf(node), frontends } },
+    recordBlacklisting(node, [...new Set([...recordedBlacklistFrontends(node), ...frontends])]),
+    { kind: 'sql', statement: { kind: 'addToBlacklist', ...nodeIdentity(node), frontends } },
     AWAIT_LOADS,
   ];
 }
 
 /** Returns the step with the operations that blacklist the BE in front. */
-export const afterTakingOut = (v: View, node: BeNode, stop: Step): Step => ({
+export const withBlacklistingFirst = (v: ClusterView, node: BeNode, stop: Step): Step => ({
   ...stop,
-  operations: [...takeOut(v, node), ...stop.operations],
+  operations: [...blacklistOperations(v, node), ...stop.operations],
 });
 
 const AWAIT_LOADS: Operation = { kind: 'sql', statement: { kind: 'awaitLoads' } };
 
-const note = ({ host, service }: BeNode, frontends: readonly string[]): Operation => ({
+const recordBlacklisting = ({ host, service }: BeNode, frontends: readonly string[]): Operation => ({
   kind: 'writeBlacklisted',
   host: host.address,
   service: service.name,
@@ -74,16 +88,16 @@ const note = ({ host, service }: BeNode, frontends: readonly string[]): Operatio
 function readmitStep(node: BeNode, frontends: readonly string[], unread: readonly string[] = []): Step {
   const removal: Operation = {
     kind: 'sql',
-    statement: { kind: 'removeFromBlacklist', ...identityOf(node), frontends },
+    statement: { kind: 'removeFromBlacklist', ...nodeIdentity(node), frontends },
   };
-  const operations = [...(frontends.length === 0 ? [] : [removal]), AWAIT_LOADS, note(node, unread)];
-  return step(node, 'readmit', 'it was taken out for a stop', operations);
+  const operations = [...(frontends.length === 0 ? [] : [removal]), AWAIT_LOADS, recordBlacklisting(node, unread)];
+  return nodeStep(node, 'readmit', 'it was taken out for a stop', operations);
 }
 
-const readmitWave = (steps: readonly Step[]): Next | null => wave('take BEs off the blacklist', steps);
+const readmitWave = (steps: readonly Step[]): PlannerDecision | null => waveOrNull('take BEs off the blacklist', steps);
 
 /** Returns the wave that readmits the BEs that these steps blacklist; null if they blacklist none. */
-export function readmitAfter(steps: readonly Step[], nodes: readonly BeNode[]): Next | null {
+export function readmitWaveAfter(steps: readonly Step[], nodes: readonly BeNode[]): PlannerDecision | null {
   const noted = new Map(
     steps
       .flatMap(({ operations }) => operations)
@@ -100,17 +114,17 @@ export function readmitAfter(steps: readonly Step[], nodes: readonly BeNode[]): 
 }
 
 /** Removes the entries of this run and of killed ones, once their BEs work. */
-export const readmitBackends = (v: View): Next | null => readmit(v, node => up(node, v.memory));
+export const readmitBackends = (v: ClusterView): PlannerDecision | null => readmit(v, node => isNodeUp(node, v.memory));
 
 /** After a failure, removes the entries at once: a BE that Docker starts later must not stay blacklisted. */
-export const readmitAfterFailure = (v: View): Next | null => readmit(v, () => true);
+export const readmitAfterFailure = (v: ClusterView): PlannerDecision | null => readmit(v, () => true);
 
-function readmit(v: View, isDue: (node: BeNode) => boolean): Next | null {
+function readmit(v: ClusterView, isDue: (node: BeNode) => boolean): PlannerDecision | null {
   if (v.rows === null) return null;
-  const steps = holders(v).flatMap(node => {
-    const noted = notedFrontends(node);
-    if (noted.length === 0 || !reachable(node) || !isDue(node)) return [];
-    const ours = blacklistings(v.world, node).flatMap(({ frontend, by }) => (by === 'run' ? frontend : []));
+  const steps = allBackends(v).flatMap(node => {
+    const noted = recordedBlacklistFrontends(node);
+    if (noted.length === 0 || !isSelectedAndReachable(node) || !isDue(node)) return [];
+    const ours = blacklistingsOf(v.world, node).flatMap(({ frontend, by }) => (by === 'run' ? frontend : []));
     const unread = ours.filter(frontend => blacklistOf(v.world, frontend) === null);
     const read = ours.filter(frontend => !unread.includes(frontend));
     return unread.length === noted.length ? [] : [readmitStep(node, read.toSorted(), unread)];

@@ -1,32 +1,32 @@
 import type { BeService, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
-import { copyAt, type DataMove, movesOf } from '../world/data-moves.ts';
-import { leftBehind, servicesOf } from '../world/place.ts';
-import { choosesService, type Request } from '../world/situation.ts';
-import type { HostWorld } from '../world/world.ts';
-import { refusal } from './rule.ts';
+import { type DataMove, dataCopyAt, pendingDataMoves } from '../world/data-moves.ts';
+import { nodeServicesOf, undeclaredStorageFolders } from '../world/place.ts';
+import { type RunRequest, selectsService } from '../world/situation.ts';
+import type { ObservedMachine } from '../world/world.ts';
+import { planProblem } from './rule.ts';
 
 /** Returns one problem for each data folder of the machine that cluster.yaml changes, and that no deploy can move. */
-export const dataThatStays = (host: CompiledHost, machine: HostWorld, request: Request): Problem[] =>
-  servicesOf(host)
-    .filter(({ name }) => choosesService(request, name))
+export const unmovableDataProblems = (host: CompiledHost, machine: ObservedMachine, request: RunRequest): Problem[] =>
+  nodeServicesOf(host)
+    .filter(({ name }) => selectsService(request, name))
     .flatMap(service => [
-      ...movesOf(service, machine).flatMap(move => {
-        const why = whyItStays(host, machine, service, move);
+      ...pendingDataMoves(service, machine).flatMap(move => {
+        const why = whyDataCannotMove(host, machine, service, move);
         return why === null ? [] : [problemOf(host, service, move.from, `${why.reason}, so it cannot move`, why.hint)];
       }),
       ...tabletsLeft(service, machine).map(folder =>
-        problemOf(host, service, folder, 'cluster.yaml says nothing about that folder', LEFT),
+        problemOf(host, service, folder, 'cluster.yaml says nothing about that folder', TABLETS_LEFT_HINT),
       ),
     ]);
 
-const LEFT =
+const TABLETS_LEFT_HINT =
   'Put the folder back: it holds tablets, or this could not be checked. Only a folder without tablets can be removed. To remove its disk anyway, take the BE out (`be: none`), deploy until it is drained and gone, and add it again without that folder.';
 
-function tabletsLeft(service: FeService | BeService, machine: HostWorld): string[] {
+function tabletsLeft(service: FeService | BeService, machine: ObservedMachine): string[] {
   const container = machine.containers.find(one => one.service === service.name);
   if (service.kind === 'fe' || container === undefined) return [];
-  return leftBehind(service, container).filter(folder => !machine.vacant.includes(folder));
+  return undeclaredStorageFolders(service, container).filter(folder => !machine.vacant.includes(folder));
 }
 
 const problemOf = (
@@ -35,18 +35,19 @@ const problemOf = (
   folder: string,
   reason: string,
   hint: string,
-): Problem => refusal('E_DATA_MOVED', address, `${name} on ${address} keeps data in ${folder}, but ${reason}.`, hint);
+): Problem =>
+  planProblem('E_DATA_MOVED', address, `${name} on ${address} keeps data in ${folder}, but ${reason}.`, hint);
 
 /** Returns why the data cannot move there by itself, and what to write instead; null if it can. */
-function whyItStays(
+function whyDataCannotMove(
   host: CompiledHost,
-  machine: HostWorld,
+  machine: ObservedMachine,
   service: FeService | BeService,
   { from, to }: DataMove,
 ): { readonly reason: string; readonly hint: string } | null {
   const { address } = host;
   const back = `put the old folder back: ${from}.`;
-  const copy = copyAt(machine, to);
+  const copy = dataCopyAt(machine, to);
   if (machine.taken?.includes(to) || (copy !== undefined && copy.from !== from)) {
     const key = service.kind === 'fe' ? 'image/VERSION' : 'cluster_id';
     const own = `If you have copied the data there while the node was stopped, name the folder that has the file ${key}, and give ${from} another name.`;
@@ -56,7 +57,7 @@ function whyItStays(
     const hint = `Data folders are known by their places in the list. Keep their order, or name an empty folder.`;
     return { reason: `${to} is in use`, hint };
   }
-  if (servicesOf(host).some(({ folders }) => folders.some(folder => folder.host === from))) {
+  if (nodeServicesOf(host).some(({ folders }) => folders.some(folder => folder.host === from))) {
     const hint = `Data folders are known by their places in the list. To add a folder, write it behind the others: ${from} comes first.`;
     return { reason: `${from} would be used as well`, hint };
   }
@@ -90,7 +91,7 @@ function whyItStays(
 /** A disk that is not mounted leaves its place to the root disk, so a person must say that the data belongs there. */
 const onRootDisk = (
   { root_disk, deploy_dir }: CompiledHost,
-  { disks, unmounted = [] }: HostWorld,
+  { disks, unmounted = [] }: ObservedMachine,
   to: string,
 ): boolean =>
   root_disk !== true &&
@@ -100,7 +101,7 @@ const onRootDisk = (
   disks.some(({ path, mount }) => path === to && mount === '/');
 
 /** Whether the node's `state/` would move with deploy_dir, so that the machine loses its records of the node. */
-function leavesState({ folders, name }: FeService | BeService, { containers }: HostWorld): boolean {
+function leavesState({ folders, name }: FeService | BeService, { containers }: ObservedMachine): boolean {
   const mounts = containers.find(one => one.service === name)?.mounts ?? {};
   return folders.some(({ use, container, host }) => use === 'state' && (mounts[container] ?? host) !== host);
 }

@@ -1,39 +1,53 @@
-import { tried } from '../world/by-sql/volume.ts';
-import type { Gate } from '../world/gates.ts';
-import { holds, majority } from '../world/gates.ts';
+import { storageWriteCheck } from '../world/by-sql/volume.ts';
+import type { SafetyGate } from '../world/gates.ts';
+import { majority, whyGateFails } from '../world/gates.ts';
 import { formerAddress } from '../world/moved-machines.ts';
-import type { FeNode, View } from '../world/situation.ts';
-import { arriving, current, keptRunning, reachable, running } from '../world/situation.ts';
-import type { Next } from '../world/step.ts';
-import { asideStep } from './join.ts';
-import { activate, activations, blocked, blockedBy, refusal, step, wave } from './rule.ts';
-import { canBeStarted, startAsBefore, whyDown } from './start-nodes.ts';
-import { balanceIsHeld, versionDiffers } from './upgrade.ts';
+import type { ClusterView, FeNode } from '../world/situation.ts';
+import {
+  isContainerRunning,
+  isRunningOrRestarting,
+  isSelectedAndReachable,
+  isUpToDate,
+  mayBeJoining,
+} from '../world/situation.ts';
+import type { PlannerDecision } from '../world/step.ts';
+import { moveMetadataAsideStep } from './join.ts';
+import {
+  activateOperation,
+  moveAndActivateOperations,
+  nodeStep,
+  planProblem,
+  refuseForNode,
+  refuseIfAny,
+  waveOrNull,
+} from './rule.ts';
+import { canBeStarted, startReason, startWithOldDefinition } from './start-nodes.ts';
+import { isBalancingSuspended, versionDiffers } from './upgrade.ts';
 
-const founderOf = (v: View): FeNode | undefined =>
+const founderOf = (v: ClusterView): FeNode | undefined =>
   v.frontends.find(node => node.host.address === v.desired.master_host);
 
 /** After an interrupted founding, no other FE has metadata, so it is safe to found the cluster again. */
-export function setPartialMetadataOfFounderAside(v: View): Next | null {
+export function setPartialMetadataOfFounderAside(v: ClusterView): PlannerDecision | null {
   const founder = founderOf(v);
-  if (v.rows !== null || founder === undefined || !reachable(founder)) return null;
+  if (v.rows !== null || founder === undefined || !isSelectedAndReachable(founder)) return null;
   const fe = founder.machine?.fe;
-  if (fe?.meta !== 'partial' || !fe.state.founding || fe.state.member !== null || arriving(founder)) return null;
+  if (fe?.meta !== 'partial' || !fe.state.founding || fe.state.member !== null || mayBeJoining(founder)) return null;
   if (v.memory.started[founder.key] !== undefined) return null;
-  const gate: Gate = { kind: 'nothing-founded', founder: founder.host.address };
-  if (holds(gate, v) !== null) return null;
-  return wave('move aside the metadata of an interrupted founding', [
-    asideStep(founder, 'founding was cut off', [gate]),
+  const gate: SafetyGate = { kind: 'nothing-founded', founder: founder.host.address };
+  if (whyGateFails(gate, v) !== null) return null;
+  return waveOrNull('move aside the metadata of an interrupted founding', [
+    moveMetadataAsideStep(founder, 'founding was cut off', [gate]),
   ]);
 }
 
-export function found(v: View): Next | null {
+export function foundCluster(v: ClusterView): PlannerDecision | null {
   if (v.rows !== null) return null;
-  const gate: Gate = {
+  const gate: SafetyGate = {
     kind: 'nothing-founded',
     founder: v.desired.master_host,
   };
-  const trace = holds(gate, v);
+  const trace = whyGateFails(gate, v);
   const founder = founderOf(v);
   if (trace !== null) {
     const somebody = v.frontends.some(
@@ -41,19 +55,26 @@ export function found(v: View): Next | null {
     );
     return somebody ? null : blockedFounding(v, trace);
   }
-  if (founder === undefined || !reachable(founder)) {
+  if (founder === undefined || !isSelectedAndReachable(founder)) {
     return blockedFounding(v, `${v.desired.master_host} is not among the chosen hosts`);
   }
-  if (arriving(founder) || (keptRunning(founder) && current(founder))) return null;
-  return wave('found the cluster', [
-    step(founder, 'found', 'no FE exists yet', [...tried(v, founder), activate(founder)], [gate]),
+  if (mayBeJoining(founder) || (isRunningOrRestarting(founder) && isUpToDate(founder))) return null;
+  return waveOrNull('found the cluster', [
+    nodeStep(
+      founder,
+      'found',
+      'no FE exists yet',
+      [...storageWriteCheck(v, founder), activateOperation(founder)],
+      [gate],
+    ),
   ]);
 }
 
 /** An unreachable machine may still have the data. Then no hint may tell people to move or restore data. */
-const somethingUnseen = (v: View): boolean => v.desired.hosts.some(({ address }) => !v.machines.has(address));
+const hasUnreachedMachine = (v: ClusterView): boolean =>
+  v.desired.hosts.some(({ address }) => !v.machines.has(address));
 
-const blockedFounding = (v: View, reason: string): Next => ({
+const blockedFounding = (v: ClusterView, reason: string): PlannerDecision => ({
   kind: 'blocked',
   problems: [
     {
@@ -61,7 +82,7 @@ const blockedFounding = (v: View, reason: string): Next => ({
       host: v.desired.master_host,
       step: 'found',
       message: `No leader answers, and a new cluster cannot be founded: ${reason}.`,
-      hint: somethingUnseen(v)
+      hint: hasUnreachedMachine(v)
         ? 'A new cluster could take over the machines of an existing one. Make every machine reachable, then deploy to all hosts.'
         : 'A new cluster could take over the machines of an existing one. Mount their disks, or move old data away by hand, then deploy to all hosts.',
     },
@@ -69,7 +90,7 @@ const blockedFounding = (v: View, reason: string): Next => ({
 });
 
 /** FEs without metadata can only copy it from a leader. Without a majority, a person must decide which one is right. */
-export function refuseLostMajority(v: View): Next | null {
+export function refuseLostMajority(v: ClusterView): PlannerDecision | null {
   if (v.rows !== null) return null;
   const voters = v.frontends.filter(node => {
     const fe = node.machine?.fe;
@@ -79,7 +100,7 @@ export function refuseLostMajority(v: View): Next | null {
   const [first] = wiped;
   if (first === undefined || voters.length - wiped.length >= majority(voters.length)) return null;
   const names = wiped.map(node => node.host.address).join(', ');
-  return blocked(
+  return refuseForNode(
     first,
     'E_MAJORITY_LOST',
     `No leader answers, and ${wiped.length} of ${voters.length} followers have lost their metadata: ${names}.`,
@@ -92,18 +113,19 @@ export function refuseLostMajority(v: View): Next | null {
  * metadata and FEs whose address has changed are left out, because they need a leader to join. Observers do not vote
  * and start later.
  */
-export function coldStart(v: View): Next | null {
+export function coldStart(v: ClusterView): PlannerDecision | null {
   if (v.rows !== null) return null;
   const asleep = v.frontends.filter(
     node => node.machine?.fe.meta === 'whole' && formerAddress(node) === null && votes(node) && canBeStarted(node),
   );
-  return wave(
+  return waveOrNull(
     'start all followers together, because no leader answers',
     asleep.flatMap(node => {
-      const gates: Gate[] = [{ kind: 'already-down', node: node.key }];
-      if (!versionDiffers(v, node)) return [step(node, 'start', whyDown(node), activations(node), gates)];
+      const gates: SafetyGate[] = [{ kind: 'already-down', node: node.key }];
+      if (!versionDiffers(v, node))
+        return [nodeStep(node, 'start', startReason(node), moveAndActivateOperations(node), gates)];
       // Start with the old release: a cold start and a new release together would leave no way back.
-      return startAsBefore(v, node, gates);
+      return startWithOldDefinition(v, node, gates);
     }),
   );
 }
@@ -112,9 +134,9 @@ export function coldStart(v: View): Next | null {
 const votes = ({ machine, service }: FeNode): boolean =>
   (machine?.fe.role ?? service.role.toUpperCase()) === 'FOLLOWER';
 
-export function awaitLeader(v: View): Next | null {
+export function awaitLeader(v: ClusterView): PlannerDecision | null {
   if (v.rows !== null) return null;
-  const awake = v.frontends.filter(node => keptRunning(node) && node.machine !== null);
+  const awake = v.frontends.filter(node => isRunningOrRestarting(node) && node.machine !== null);
   const why = v.world.cluster.known ? '' : v.world.cluster.reason;
   if (awake.length > 0) {
     return {
@@ -126,18 +148,18 @@ export function awaitLeader(v: View): Next | null {
     };
   }
   const message = `No FE of ${v.desired.cluster} answers, and none can be started: ${why}.`;
-  const hint = somethingUnseen(v)
+  const hint = hasUnreachedMachine(v)
     ? 'Make every machine reachable, then run this again.'
     : 'Restore the FE metadata. If a majority has lost it for good, follow StarRocks’ metadata recovery by hand.';
-  return blockedBy([refusal('E_NO_LEADER', null, message, hint)]);
+  return refuseIfAny([planProblem('E_NO_LEADER', null, message, hint)]);
 }
 
 /** Waits for a leader only if tablet balancing was switched off; otherwise `rebalance` has nothing to do. */
-export function awaitLeaderToBalance(v: View): Next | null {
-  return balanceIsHeld(v) ? awaitLeader(v) : null;
+export function awaitLeaderIfBalancingOff(v: ClusterView): PlannerDecision | null {
+  return isBalancingSuspended(v) ? awaitLeader(v) : null;
 }
 
 /** Waits for a leader only if an FE runs, because people may start BEs alone. */
-export function awaitLeaderOfStarted(v: View): Next | null {
-  return v.frontends.some(running) ? awaitLeader(v) : null;
+export function awaitLeaderIfFrontendRuns(v: ClusterView): PlannerDecision | null {
+  return v.frontends.some(isContainerRunning) ? awaitLeader(v) : null;
 }

@@ -1,55 +1,55 @@
 import type { Problem } from '../error.ts';
 import { majority } from '../world/gates.ts';
 import {
+  backendsLeftAtAddress,
   formerAddress,
-  isHeard,
-  keepsData,
-  mayBeOneOf,
+  hasRecentHeartbeat,
+  hasTabletsToKeep,
   movedBackends,
   movedNodes,
-  staysBehind,
+  possibleFormerRows,
 } from '../world/moved-machines.ts';
-import { placeOf, renameText } from '../world/row.ts';
-import { isFrontend, reachable, type View } from '../world/situation.ts';
-import type { Next } from '../world/step.ts';
-import { problemAt, step, wave } from './rule.ts';
+import { renameHostSql, rowEndpoint } from '../world/row.ts';
+import { type ClusterView, isFrontend, isSelectedAndReachable } from '../world/situation.ts';
+import type { PlannerDecision } from '../world/step.ts';
+import { nodeProblem, nodeStep, waveOrNull } from './rule.ts';
 
 /**
  * Tells StarRocks the new address of a BE's machine, so that the BE keeps its id and its tablets. Registered anew, it
  * would get another id, and StarRocks deletes the tablets of a BE that it does not know. FEs have no data of their own:
  * they join anew, and the row with the old address is dropped.
  */
-export function takeNewAddresses(v: View): Next | null {
+export function updateBackendAddresses(v: ClusterView): PlannerDecision | null {
   const moved = movedBackends(v);
   // The statement takes an address but no port, so the BEs of one machine move one at a time.
   const first = moved.filter(({ node }, at) => moved.findIndex(one => one.node.host === node.host) === at);
-  return wave(
+  return waveOrNull(
     'tell StarRocks the new addresses of BEs',
     first.map(({ node, from }) => {
       const { address: to } = node.host;
       const port = node.service.ports.heartbeat_service_port;
       const reason = from === to ? 'an earlier run was cut off' : `its machine was ${from}`;
       const statement = { kind: 'moveBackend', host: from, port, to } as const;
-      return step(node, 'readdress', reason, [{ kind: 'sql', statement }], [{ kind: 'came-here', node: node.key }]);
+      return nodeStep(node, 'readdress', reason, [{ kind: 'sql', statement }], [{ kind: 'came-here', node: node.key }]);
     }),
   );
 }
 
 /** Returns the address changes that a deploy cannot pass on to StarRocks, or whose facts are unclear. */
-export const unclearAddresses = (v: View): Problem[] => [
-  ...stillThere(v),
+export const addressChangeProblems = (v: ClusterView): Problem[] => [
+  ...aliveAtOldAddress(v),
   ...withOtherPorts(v),
-  ...withoutTheOthers(v),
-  ...unknownBefore(v),
+  ...partlyMovedMachines(v),
+  ...unknownFormerAddress(v),
   ...withoutLeader(v),
 ];
 
 /** Refuses while a node is alive at its old address: a deploy would stop it as if nobody needed it. */
-const stillThere = (v: View): Problem[] =>
+const aliveAtOldAddress = (v: ClusterView): Problem[] =>
   movedNodes(v)
-    .filter(({ node, row }) => node.selected && isHeard(v, row))
+    .filter(({ node, row }) => node.selected && hasRecentHeartbeat(v, row))
     .map(({ node, row }) =>
-      problemAt(
+      nodeProblem(
         node,
         'E_ADDRESS_ALIVE',
         `${node.service.name} on ${node.host.address} is registered as ${row.host}, and alive.`,
@@ -57,13 +57,14 @@ const stillThere = (v: View): Problem[] =>
       ),
     );
 
-const withOtherPorts = (v: View): Problem[] =>
+const withOtherPorts = (v: ClusterView): Problem[] =>
   v.backends.flatMap(node => {
-    const from = node.row === null && reachable(node) && keepsData(v, node) ? formerAddress(node) : null;
+    const from =
+      node.row === null && isSelectedAndReachable(node) && hasTabletsToKeep(v, node) ? formerAddress(node) : null;
     const isKnown = movedNodes(v).some(one => one.node === node);
-    const ports = from === null || isKnown ? [] : staysBehind(v, from).map(row => row.heartbeat_port);
+    const ports = from === null || isKnown ? [] : backendsLeftAtAddress(v, from).map(row => row.heartbeat_port);
     if (ports.length === 0) return [];
-    return problemAt(
+    return nodeProblem(
       node,
       'E_BE_PORT_MOVED',
       `${node.service.name} on ${node.host.address} was registered with heartbeat_service_port ${ports.join(' or ')}, but cluster.yaml has another port.`,
@@ -72,12 +73,15 @@ const withOtherPorts = (v: View): Problem[] =>
   });
 
 /** The statement takes an address but no port, so StarRocks might move the BE that should stay. */
-const withoutTheOthers = (v: View): Problem[] =>
+const partlyMovedMachines = (v: ClusterView): Problem[] =>
   movedNodes(v).flatMap(({ node, row }) => {
-    const others = !isFrontend(node) && reachable(node) && keepsData(v, node) ? staysBehind(v, row.host) : [];
+    const others =
+      !isFrontend(node) && isSelectedAndReachable(node) && hasTabletsToKeep(v, node)
+        ? backendsLeftAtAddress(v, row.host)
+        : [];
     if (others.length === 0) return [];
     const ports = others.map(one => one.heartbeat_port).join(' and ');
-    return problemAt(
+    return nodeProblem(
       node,
       'E_ADDRESS_MOVED',
       `${node.service.name} on ${node.host.address} was ${row.host}, and this deploy leaves out another BE of that machine: heartbeat_service_port ${ports}.`,
@@ -85,28 +89,28 @@ const withoutTheOthers = (v: View): Problem[] =>
     );
   });
 
-const unknownBefore = (v: View): Problem[] =>
-  v.backends.filter(reachable).flatMap(node => {
-    const [row] = mayBeOneOf(v, node);
+const unknownFormerAddress = (v: ClusterView): Problem[] =>
+  v.backends.filter(isSelectedAndReachable).flatMap(node => {
+    const [row] = possibleFormerRows(v, node);
     if (row === undefined) return [];
-    return problemAt(
+    return nodeProblem(
       node,
       'E_ADDRESS_MOVED',
-      `${node.service.name} on ${node.host.address} has tablets and is not registered. It may be the BE ${placeOf(row)}, which is dead.`,
-      `If it is, run \`${renameText('BACKEND', row.host, 'NAME')}\`, with a host name that all machines know for ${node.host.address}, and deploy again: it keeps its tablets. If not, move its data folder to a safe place.`,
+      `${node.service.name} on ${node.host.address} has tablets and is not registered. It may be the BE ${rowEndpoint(row)}, which is dead.`,
+      `If it is, run \`${renameHostSql('BACKEND', row.host, 'NAME')}\`, with a host name that all machines know for ${node.host.address}, and deploy again: it keeps its tablets. If not, move its data folder to a safe place.`,
     );
   });
 
 /** An FE starts only at the address that its metadata has. */
-function withoutLeader(v: View): Problem[] {
+function withoutLeader(v: ClusterView): Problem[] {
   if (v.rows !== null) return [];
   const voters = v.frontends.filter(
     ({ service, machine }) => service.role === 'follower' && machine?.fe.state.member !== null,
   );
-  const moved = voters.filter(node => reachable(node) && formerAddress(node) !== null);
+  const moved = voters.filter(node => isSelectedAndReachable(node) && formerAddress(node) !== null);
   if (voters.length - moved.length >= majority(voters.length)) return [];
   return moved.map(node =>
-    problemAt(
+    nodeProblem(
       node,
       'E_ADDRESS_MOVED',
       `No leader answers, and the FE on ${node.host.address} can start only as ${formerAddress(node)}.`,

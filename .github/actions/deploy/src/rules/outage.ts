@@ -1,18 +1,18 @@
-import { someNames } from '#compiler/diagnostics/counted.ts';
-import { movesOf } from '../world/data-moves.ts';
-import { electing, majority, replicasAway } from '../world/gates.ts';
+import { abbreviateList } from '#compiler/diagnostics/counted.ts';
+import { pendingDataMoves } from '../world/data-moves.ts';
+import { majority, maxBackendsDown, voterRows } from '../world/gates.ts';
 import { memoize } from '../world/memoize.ts';
 import {
   type BeNode,
-  computing,
-  down,
-  drainedEmpty,
+  type ClusterNode,
+  type ClusterView,
   type FeNode,
+  holdsNoTablets,
+  isComputeNode,
   isFrontend,
-  type Node,
-  type View,
+  isNodeDown,
 } from '../world/situation.ts';
-import { later, problemAt, type Rule } from './rule.ts';
+import { nodeProblem, postpone, type Rule } from './rule.ts';
 
 /*
  * Some restarts cause an outage in any order, because no other node can take over. They need `allow_outage: true`,
@@ -20,61 +20,61 @@ import { later, problemAt, type Rule } from './rule.ts';
  */
 
 /** Describes what is unavailable while the node is down; null if other nodes take over. */
-export const outageOf = (v: View, node: FeNode | BeNode): string | null =>
+export const outageOfRestart = (v: ClusterView, node: FeNode | BeNode): string | null =>
   isFrontend(node) ? outageOfFrontend(v, node) : outageOfBackend(v, node);
 
 /** Names the outage while one voting follower is away; null if the others are a majority. */
-export function outageOfVoter(v: View): string | null {
-  const voters = electing(v).length;
+export function outageWithoutOneFollower(v: ClusterView): string | null {
+  const voters = voterRows(v).length;
   return voters - 1 < majority(voters) ? 'the whole cluster: without this FE no majority of followers remains' : null;
 }
 
-export const dataOn = (nodes: readonly BeNode[], replicas: number): string =>
+export const describeUnavailableData = (nodes: readonly BeNode[], replicas: number): string =>
   `the data on ${nodes.map(node => node.key).join(', ')}: too few replicas of each tablet (${replicas})`;
 
-const outageOfFrontend = (v: View, { service }: FeNode): string | null =>
-  service.role === 'follower' ? outageOfVoter(v) : null;
+const outageOfFrontend = (v: ClusterView, { service }: FeNode): string | null =>
+  service.role === 'follower' ? outageWithoutOneFollower(v) : null;
 
-function outageOfBackend(v: View, node: BeNode): string | null {
-  if (computing(node)) {
+function outageOfBackend(v: ClusterView, node: BeNode): string | null {
+  if (isComputeNode(node)) {
     const alone = v.desired.shared_data !== undefined && v.backends.length === 1;
     return alone ? 'all data: no other compute node can read it' : null;
   }
   const replicas = v.desired.default_replication_num;
-  return replicasAway(replicas) === 0 && !drainedEmpty(node) ? dataOn([node], replicas) : null;
+  return maxBackendsDown(replicas) === 0 && !holdsNoTablets(node) ? describeUnavailableData([node], replicas) : null;
 }
 
 /** A BE stays down until the rest of its data is copied, which takes much longer than a restart. */
 function outageOfMove(
-  { world: { single_replica_tables: tables = [] } }: View,
-  { service, machine }: Node,
+  { world: { single_replica_tables: tables = [] } }: ClusterView,
+  { service, machine }: ClusterNode,
 ): string | null {
-  const moves = tables.length > 0 && service.kind === 'be' && movesOf(service, machine).length > 0;
-  return moves ? `tables with one replica, while its data moves: ${someNames(tables, 3)}` : null;
+  const moves = tables.length > 0 && service.kind === 'be' && pendingDataMoves(service, machine).length > 0;
+  return moves ? `tables with one replica, while its data moves: ${abbreviateList(tables, 3)}` : null;
 }
 
 /** Returns the nodes that must not restart because cluster.yaml does not allow the outage, each with that outage. */
-export const heldByOutage = memoize((v: View): ReadonlyMap<Node, string> => {
-  const held = new Map<Node, string>();
+export const nodesHeldByOutage = memoize((v: ClusterView): ReadonlyMap<ClusterNode, string> => {
+  const held = new Map<ClusterNode, string>();
   if (v.desired.allow_outage || v.rows === null) return held;
   for (const node of [...v.frontends, ...v.backends]) {
-    const outage = down(node) ? null : (outageOf(v, node) ?? outageOfMove(v, node));
+    const outage = isNodeDown(node) ? null : (outageOfRestart(v, node) ?? outageOfMove(v, node));
     if (outage !== null) held.set(node, outage);
   }
   return held;
 });
 
 /** Returns the rule that postpones each of these nodes whose restart would cause a forbidden outage. */
-export const withOutage =
-  (nodes: readonly Node[]): Rule =>
+export const postponeForOutage =
+  (nodes: readonly ClusterNode[]): Rule =>
   v => {
     const waiting = nodes.flatMap(node => {
-      const outage = heldByOutage(v).get(node);
+      const outage = nodesHeldByOutage(v).get(node);
       const what = `Restarting ${node.service.name} on ${node.host.address} causes an outage of ${outage}.`;
       const hint = outage === outageOfMove(v, node) ? MOVE_HINT : OUTAGE_HINT;
-      return outage === undefined ? [] : [problemAt(node, 'E_OUTAGE', what, hint)];
+      return outage === undefined ? [] : [nodeProblem(node, 'E_OUTAGE', what, hint)];
     });
-    return waiting.length === 0 ? null : later(waiting);
+    return waiting.length === 0 ? null : postpone(waiting);
   };
 
 const MOVE_HINT =

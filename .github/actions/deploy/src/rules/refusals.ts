@@ -1,67 +1,67 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { OURS, ROOT } from '../conditions/access.ts';
-import { CLOCK } from '../conditions/clock.ts';
-import { type Condition, judge, problemsOf, type Task } from '../conditions/condition.ts';
-import { CONDITIONS } from '../conditions/conditions.ts';
-import { ENGINE } from '../conditions/docker.ts';
+import { HAS_ROOT_RIGHTS, NOT_IN_OTHER_CLUSTER } from '../conditions/access.ts';
+import { CLOCK_AGREES } from '../conditions/clock.ts';
+import { type Condition, evaluateCondition, type MachineTask, refusalsOfResults } from '../conditions/condition.ts';
+import { MACHINE_CONDITIONS } from '../conditions/conditions.ts';
+import { DOCKER_WORKS } from '../conditions/docker.ts';
 import type { Problem } from '../error.ts';
-import { broughtFolders } from '../world/data-moves.ts';
+import { foldersMovedByHand } from '../world/data-moves.ts';
 import { majority } from '../world/gates.ts';
 import { memoize } from '../world/memoize.ts';
 import { lacksRoot } from '../world/not-root.ts';
-import { isIdle, isTool, servicesOf } from '../world/place.ts';
-import { machineOf } from '../world/renamed.ts';
-import { renameText } from '../world/row.ts';
-import type { Node, Reached, View } from '../world/situation.ts';
+import { hasNoNodes, isTool, nodeServicesOf } from '../world/place.ts';
+import { machineAddressOfRow } from '../world/renamed.ts';
+import { renameHostSql } from '../world/row.ts';
+import type { ClusterNode, ClusterView, ReachedMachine } from '../world/situation.ts';
 import {
-  chosenMachines,
   clusterIdOf,
-  current,
-  fitsCluster,
-  healthy,
-  keptRunning,
-  running,
+  dataFitsCluster,
+  isContainerHealthy,
+  isContainerRunning,
+  isRunningOrRestarting,
+  isUpToDate,
   runsWithoutData,
+  selectedMachines,
   staleFiles,
 } from '../world/situation.ts';
-import { asFailure, type Postponed } from '../world/step.ts';
-import { isForeign, otherCluster, strangers } from '../world/strangers.ts';
-import type { HostWorld, World } from '../world/world.ts';
-import { dataThatStays } from './data-that-stays.ts';
-import { dataMissing, lostStorage, missedData } from './lost-disks.ts';
-import { unclearAddresses } from './new-address.ts';
-import { refusal } from './rule.ts';
-import { otherStorage } from './shared-data.ts';
+import { asFailure, type PostponedChange } from '../world/step.ts';
+import { answeredByForeignFe, markerOfOtherCluster, undeclaredRows } from '../world/strangers.ts';
+import type { ObservedMachine, World } from '../world/world.ts';
+import { unmovableDataProblems } from './data-that-stays.ts';
+import { dataMissingProblem, lostDataProblems, lostStorageProblems } from './lost-disks.ts';
+import { addressChangeProblems } from './new-address.ts';
+import { planProblem } from './rule.ts';
+import { storageMismatchProblems } from './shared-data.ts';
 import { versionChange, versionProblems } from './upgrade.ts';
 
-/** @param chosen `chosenMachines` of the view */
-type Refusal = (v: View, chosen: readonly Reached[]) => readonly Problem[];
+/** @param chosen `selectedMachines` of the view */
+type Refusal = (v: ClusterView, chosen: readonly ReachedMachine[]) => readonly Problem[];
 
 /** Finds the reasons against a deploy in the observation of one machine. */
-type MachineRefusal = (one: Reached, v: View) => readonly Problem[];
+type MachineRefusal = (one: ReachedMachine, v: ClusterView) => readonly Problem[];
 
 /** Returns everything that the planner cannot do safely, or must never do, before any machine is changed. */
-export const refusals = memoize((v: View): readonly Problem[] => {
-  const all = whole(v);
-  if (all.length === 0 || !goesOnWithoutSome(v)) return all;
+export const deployRefusals = memoize((v: ClusterView): readonly Problem[] => {
+  const all = allDeployProblems(v);
+  if (all.length === 0 || !maySkipMachines(v)) return all;
   const own = new Set(problemsOfEach(v).flatMap(({ broken, byHand }) => [...broken, ...byHand]));
   return all.every(one => own.has(one)) ? [] : all;
 });
 
 /** Returns the problems of single machines, which a deploy skips; [] if the whole deploy is refused. */
-export const ofSingleMachines = memoize((v: View): readonly Postponed[] =>
-  goesOnWithoutSome(v) && refusals(v).length === 0
+export const singleMachineProblems = memoize((v: ClusterView): readonly PostponedChange[] =>
+  maySkipMachines(v) && deployRefusals(v).length === 0
     ? problemsOfEach(v).flatMap(({ broken, byHand }) => [...broken.map(asFailure), ...byHand])
     : [],
 );
 
-function whole(v: View): Problem[] {
-  const all = chosenMachines(v);
-  const others = all.flatMap(one => lacks(v, one, [OURS]));
+function allDeployProblems(v: ClusterView): Problem[] {
+  const all = selectedMachines(v);
+  const others = all.flatMap(one => unmetConditions(v, one, [NOT_IN_OTHER_CLUSTER]));
   // Any other problem of such a machine would be about the other cluster.
   if (others.length > 0) return others;
   const chosen = withRoot(all);
-  return movedPortsOnce([...notRoot(v, all), ...ALL.flatMap(refuse => refuse(v, chosen))]);
+  return movedPortsOnce([...notRoot(v, all), ...DEPLOY_CHECKS.flatMap(refuse => refuse(v, chosen))]);
 }
 
 /** All FEs share their ports, so a changed port is reported once, however many FEs there are. */
@@ -75,39 +75,44 @@ function movedPortsOnce(problems: Problem[]): Problem[] {
 }
 
 /** Returns the reasons that stop even a repair on the chosen machines. */
-export function unsafe(v: View): Problem[] {
-  const all = chosenMachines(v);
-  const others = all.flatMap(one => lacks(v, one, [OURS]));
+export function repairRefusals(v: ClusterView): Problem[] {
+  const all = selectedMachines(v);
+  const others = all.flatMap(one => unmetConditions(v, one, [NOT_IN_OTHER_CLUSTER]));
   if (others.length > 0) return others;
   const chosen = withRoot(all);
-  const ofEach = chosen.flatMap(one => lacks(v, one, [ENGINE]));
+  const ofEach = chosen.flatMap(one => unmetConditions(v, one, [DOCKER_WORKS]));
   return [
     ...notRoot(v, all),
     ...ofEach,
     ...otherClusterId(v, chosen),
     ...emptyByAnotherName(v, chosen),
-    ...unclearAddresses(v),
-    ...lostStorage(v, v.backends),
-    ...startsWithoutData(v).map(dataMissing),
+    ...addressChangeProblems(v),
+    ...lostStorageProblems(v, v.backends),
+    ...startsWithoutData(v).map(dataMissingProblem),
   ];
 }
 
 /** Returns the chosen nodes whose containers a repair would start with an empty data folder. */
-function startsWithoutData({ request: { intent }, frontends, backends }: View): Node[] {
+function startsWithoutData({ request: { intent }, frontends, backends }: ClusterView): ClusterNode[] {
   const starts = intent === 'start' || intent === 'restart' || intent === 'reboot';
   return [...frontends, ...backends].filter(
     node =>
-      node.selected && ((starts && broughtFolders(node).length > 0) || (intent === 'restart' && runsWithoutData(node))),
+      node.selected &&
+      ((starts && foldersMovedByHand(node).length > 0) || (intent === 'restart' && runsWithoutData(node))),
   );
 }
 
 /** Returns the problems of the conditions that the machine fails for its upcoming task, worded as in `doctor`. */
-function lacks(v: View, { host, machine }: Reached, conditions: readonly Condition[]): readonly Problem[] {
+function unmetConditions(
+  v: ClusterView,
+  { host, machine }: ReachedMachine,
+  conditions: readonly Condition[],
+): readonly Problem[] {
   const examined = { host, machine, fleet: v };
   const needed = conditions.filter(({ before, on }) => tasksOf(host, machine, on).some(task => task === before));
-  return problemsOf(
+  return refusalsOfResults(
     host.address,
-    needed.flatMap(condition => judge(condition, examined) ?? []),
+    needed.flatMap(condition => evaluateCondition(condition, examined) ?? []),
   );
 }
 
@@ -115,8 +120,8 @@ function lacks(v: View, { host, machine }: Reached, conditions: readonly Conditi
  * A condition for FEs matters only when an FE starts. To start nodes that are down without new files, only `deploy_dir` must
  * be writable: a broken data disk must not keep the other nodes of the machine down.
  */
-function tasksOf(host: CompiledHost, machine: HostWorld, on: Condition['on']): readonly Task[] {
-  const starts = servicesOf(host).some(({ kind, name, digest }) => {
+function tasksOf(host: CompiledHost, machine: ObservedMachine, on: Condition['on']): readonly MachineTask[] {
+  const starts = nodeServicesOf(host).some(({ kind, name, digest }) => {
     const container = machine.containers.find(({ service }) => service === name);
     return (on !== 'fe' || kind === 'fe') && (container?.state !== 'running' || container.digest !== digest);
   });
@@ -125,12 +130,13 @@ function tasksOf(host: CompiledHost, machine: HostWorld, on: Condition['on']): r
   return ['anything', ...(changes ? (['change'] as const) : []), ...(starts ? (['start'] as const) : [])];
 }
 
-const withRoot = (all: readonly Reached[]): Reached[] => all.filter(({ host, machine }) => !lacksRoot(host, machine));
+const withRoot = (all: readonly ReachedMachine[]): ReachedMachine[] =>
+  all.filter(({ host, machine }) => !lacksRoot(host, machine));
 
-interface Judged {
+interface CachedProblems {
   readonly host: CompiledHost;
   readonly leaving: World['leaving'];
-  readonly request: View['request'];
+  readonly request: ClusterView['request'];
   readonly problems: MachineProblems;
 }
 
@@ -144,7 +150,7 @@ interface MachineProblems {
 }
 
 /** Cached for each observation of a machine: a plan asks in every wave, and most machines have not changed. */
-const judged = new WeakMap<HostWorld, Judged>();
+const problemCache = new WeakMap<ObservedMachine, CachedProblems>();
 
 const ofMachines: Refusal = (v, chosen) =>
   chosen.flatMap(one => {
@@ -152,57 +158,60 @@ const ofMachines: Refusal = (v, chosen) =>
     return [...ofAll, ...broken, ...byHand];
   });
 
-const problemsOfEach = (v: View): MachineProblems[] => withRoot(chosenMachines(v)).map(one => ofMachine(one, v));
+const problemsOfEach = (v: ClusterView): MachineProblems[] =>
+  withRoot(selectedMachines(v)).map(one => ofMachine(one, v));
 
 /**
  * Whether a deploy may skip machines with problems. It needs every machine while the cluster is founded, has no leader,
  * or changes its release. Also while a node leaves: its successor must join first, and may be on such a machine.
  */
-const goesOnWithoutSome = (v: View): boolean =>
+const maySkipMachines = (v: ClusterView): boolean =>
   v.request.intent === 'converge' &&
   (v.rows !== null || isElecting(v)) &&
   versionChange(v) === null &&
   [...v.leavingFrontends, ...v.leavingBackends].every(node => node.row === null);
 
 /** Whether the FEs find a leader by themselves, as after a restart of the last one. */
-function isElecting({ frontends }: View): boolean {
+function isElecting({ frontends }: ClusterView): boolean {
   const voters = frontends.filter(({ service }) => service.role === 'follower');
-  const awake = voters.filter(node => keptRunning(node) && node.machine?.fe.state.member != null);
+  const awake = voters.filter(node => isRunningOrRestarting(node) && node.machine?.fe.state.member != null);
   return awake.length >= majority(voters.length);
 }
 
-function ofMachine(one: Reached, v: View): MachineProblems {
+function ofMachine(one: ReachedMachine, v: ClusterView): MachineProblems {
   const { host, machine } = one;
   const { request } = v;
   const { leaving } = v.world;
-  const before = judged.get(machine);
+  const before = problemCache.get(machine);
   if (before?.host === host && before.leaving === leaving && before.request === request) return before.problems;
   // Failed steps on a machine without nodes do not harm the cluster, so only problems that forbid them count.
-  const isNeeded = !isIdle(host) || leaving.some(({ address }) => address === host.address);
+  const isNeeded = !hasNoNodes(host) || leaving.some(({ address }) => address === host.address);
   const undeclared = undeclaredContainers(one, v);
-  const lacking = isNeeded ? lacks(v, one, OF_EACH) : [];
+  const lacking = isNeeded ? unmetConditions(v, one, PER_MACHINE_CONDITIONS) : [];
   const problems = {
-    ofAll: [...lacking.filter(isOfAll), ...undeclared],
-    broken: lacking.filter(one => !isOfAll(one)),
-    byHand: isNeeded ? dataThatStays(host, machine, request) : [],
+    ofAll: [...lacking.filter(blocksWholeDeploy), ...undeclared],
+    broken: lacking.filter(one => !blocksWholeDeploy(one)),
+    byHand: isNeeded ? unmovableDataProblems(host, machine, request) : [],
   };
-  judged.set(machine, { host, leaving, request, problems });
+  problemCache.set(machine, { host, leaving, request, problems });
   return problems;
 }
 
 /** Another StarRocks may mean that cluster.yaml names the wrong machines. */
-const isOfAll = ({ code }: Problem): boolean => code === 'E_FOREIGN_STARROCKS';
+const blocksWholeDeploy = ({ code }: Problem): boolean => code === 'E_FOREIGN_STARROCKS';
 
 /** Conditions that a normal observation of one machine can decide. */
-const OF_EACH = CONDITIONS.filter(one => one.asks === null && one.before !== null && one !== OURS && one !== CLOCK);
+const PER_MACHINE_CONDITIONS = MACHINE_CONDITIONS.filter(
+  one => one.asks === null && one.before !== null && one !== NOT_IN_OTHER_CLUSTER && one !== CLOCK_AGREES,
+);
 
 /** One problem for all machines with the same mistake. */
-function notRoot(v: View, all: readonly Reached[]): Problem[] {
+function notRoot(v: ClusterView, all: readonly ReachedMachine[]): Problem[] {
   const found = all.filter(({ host, machine }) => lacksRoot(host, machine));
   const first = new Map(found.map(one => [one.host.ssh.user, one]));
   return [...first.values()].flatMap(one => {
     const same = found.filter(({ host }) => host.ssh.user === one.host.ssh.user).map(({ host }) => host.address);
-    return lacks(v, one, [ROOT]).map(problem => ({
+    return unmetConditions(v, one, [HAS_ROOT_RIGHTS]).map(problem => ({
       ...problem,
       host: same.length === 1 ? problem.host : null,
       message: problem.message.replace(one.host.address, same.join(', ')),
@@ -211,17 +220,19 @@ function notRoot(v: View, all: readonly Reached[]): Problem[] {
 }
 
 /** Reports only the first clock problem: its sentence names both clocks, and either may be wrong. */
-const clocks: Refusal = (v, chosen) => chosen.flatMap(one => lacks(v, one, [CLOCK])).slice(0, 1);
+const clocks: Refusal = (v, chosen) => chosen.flatMap(one => unmetConditions(v, one, [CLOCK_AGREES])).slice(0, 1);
 
 /** Rows that neither cluster.yaml nor its history in git names. */
 const unknownMembers: Refusal = v =>
   // An FE that this tool did not start may belong to another cluster, and then so do all its rows.
-  (isForeign(v) ? [] : strangers(v)).map(one => refusal(one.code, machineOf(one), one.message, one.hint));
+  (answeredByForeignFe(v) ? [] : undeclaredRows(v)).map(one =>
+    planProblem(one.code, machineAddressOfRow(one), one.message, one.hint),
+  );
 
 /** The FEs of one cluster share their ports, and the leader asks all of them at its own http_port. */
 const movedFrontendPorts: Refusal = v => {
   // If a single FE is silent, it has just exited and Docker has not noticed yet.
-  const silent = v.frontends.filter(running).every(node => node.answers === false);
+  const silent = v.frontends.filter(isContainerRunning).every(node => node.answers === false);
   return v.frontends.flatMap(node => {
     const { http_port, query_port } = node.service.ports;
     const hint =
@@ -229,24 +240,24 @@ const movedFrontendPorts: Refusal = v => {
     // It may be silent on the wanted port because the cluster has just lost its majority.
     const listens = node.machine?.listeners.some(one => one.port === query_port && one.service === node.service.name);
     // The FE is healthy on its old ports, and silent on the declared one.
-    if (silent && listens !== true && node.selected && healthy(node) && !current(node)) {
+    if (silent && listens !== true && node.selected && isContainerHealthy(node) && !isUpToDate(node)) {
       const message = `The FE of ${node.host.address} is healthy but does not answer on query_port ${query_port}.`;
-      return [refusal('E_FE_PORT_MOVED', node.host.address, message, hint)];
+      return [planProblem('E_FE_PORT_MOVED', node.host.address, message, hint)];
     }
     const asked = Number(node.row?.raw['HttpPort'] ?? 0);
     if (asked <= 0 || asked === http_port) return [];
     const message = `The FE of ${node.host.address} is registered with http_port ${asked}, and cluster.yaml says ${http_port}.`;
-    return [refusal('E_FE_PORT_MOVED', node.host.address, message, hint)];
+    return [planProblem('E_FE_PORT_MOVED', node.host.address, message, hint)];
   });
 };
 
 const undeclaredContainers: MachineRefusal = ({ host, machine }, v) => {
   const here = [host, ...v.world.leaving.filter(one => one.address === host.address)];
-  const named = new Set<string>(here.flatMap(servicesOf).map(({ name }) => name));
+  const named = new Set<string>(here.flatMap(nodeServicesOf).map(({ name }) => name));
   return machine.containers
     .filter(({ service }) => !named.has(service) && !isTool(service))
     .map(container =>
-      refusal(
+      planProblem(
         'E_UNDECLARED',
         host.address,
         `${container.service} exists on ${host.address}, but it is neither in cluster.yaml nor in its git history.`,
@@ -258,12 +269,12 @@ const undeclaredContainers: MachineRefusal = ({ host, machine }, v) => {
 const otherClusterId: Refusal = v => {
   const id = v.rows?.frontends[0]?.cluster_id;
   if (id === undefined) return [];
-  const foreign = (node: Node): boolean =>
-    !fitsCluster(v, node) && (node.machine === null || otherCluster(node.machine, v.desired) === null);
+  const foreign = (node: ClusterNode): boolean =>
+    !dataFitsCluster(v, node) && (node.machine === null || markerOfOtherCluster(node.machine, v.desired) === null);
   return [...v.frontends, ...v.backends]
     .filter(foreign)
     .map(node =>
-      refusal(
+      planProblem(
         'E_FOREIGN_CLUSTER_ID',
         node.host.address,
         `${node.service.name} on ${node.host.address} has data of cluster id ${clusterIdOf(node)}, but this cluster has id ${id}.`,
@@ -277,14 +288,19 @@ const emptyByAnotherName: Refusal = v =>
   v.backends.flatMap(({ host, service, machine, row }) => {
     const data = machine?.be[service.name];
     if (row?.registered === undefined || data?.storage !== 'empty' || data.member !== null) return [];
-    const rename = renameText('BACKEND', row.registered, host.address);
+    const rename = renameHostSql('BACKEND', row.registered, host.address);
     const message = `${service.name} on ${host.address} is registered as ${row.registered}, and has no data there.`;
     return [
-      refusal('E_RENAMED', host.address, message, `Give it the address of cluster.yaml, \`${rename}\`, and deploy.`),
+      planProblem(
+        'E_RENAMED',
+        host.address,
+        message,
+        `Give it the address of cluster.yaml, \`${rename}\`, and deploy.`,
+      ),
     ];
   });
 
-const ALL: readonly Refusal[] = [
+const DEPLOY_CHECKS: readonly Refusal[] = [
   ofMachines,
   clocks,
   unknownMembers,
@@ -292,7 +308,7 @@ const ALL: readonly Refusal[] = [
   versionProblems,
   otherClusterId,
   emptyByAnotherName,
-  unclearAddresses,
-  missedData,
-  otherStorage,
+  addressChangeProblems,
+  lostDataProblems,
+  storageMismatchProblems,
 ];

@@ -1,87 +1,95 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
-import { electing, type Gate, holds, neededForDrop } from '../world/gates.ts';
-import { machineOf, renamed } from '../world/renamed.ts';
-import { placeOf } from '../world/row.ts';
-import type { BeNode, FeNode, Node, View } from '../world/situation.ts';
-import { choosesHost, choosesService, computing, down, reachable, running } from '../world/situation.ts';
-import type { Statement } from '../world/sql-operations.ts';
-import type { Next, Step } from '../world/step.ts';
-import type { BackendRow, FrontendRow } from '../world/world.ts';
-import { stopIfSpared } from './leave.ts';
-import { outageOf } from './outage.ts';
+import { type SafetyGate, voterRows, votesNeededForDrop, whyGateFails } from '../world/gates.ts';
+import { machineAddressOfRow, renamedRows } from '../world/renamed.ts';
+import { rowEndpoint } from '../world/row.ts';
+import type { BeNode, ClusterNode, ClusterView, FeNode } from '../world/situation.ts';
 import {
-  addBackend,
-  asBefore,
-  blocked,
-  blockedBy,
+  isComputeNode,
+  isContainerRunning,
+  isNodeDown,
+  isSelectedAndReachable,
+  selectsHost,
+  selectsService,
+} from '../world/situation.ts';
+import type { SqlStatement } from '../world/sql-operations.ts';
+import type { PlannerDecision, Step } from '../world/step.ts';
+import type { BackendRow, FrontendRow } from '../world/world.ts';
+import { stopFrontendIfQuorumHolds } from './leave.ts';
+import { outageOfRestart } from './outage.ts';
+import {
+  addBackendOperation,
+  frontendStopRank,
   machineStep,
-  notYet,
-  refusal,
-  step,
-  stop,
-  stopRank,
-  wave,
+  nodeStep,
+  planProblem,
+  refuseForNode,
+  refuseIfAny,
+  restartOperation,
+  stopOperation,
+  waitOrPostpone,
+  waveOrNull,
 } from './rule.ts';
 
 /**
  * Stops `register` and `drop` where a declared node is registered by a name: they know nodes by their addresses, so it
  * would be registered twice, or taken out.
  */
-export function refuseRenamed(v: View): Next | null {
+export function refuseRenamedNodes(v: ClusterView): PlannerDecision | null {
   const { request } = v;
-  const problems = renamed(v)
+  const problems = renamedRows(v)
     .filter(({ row, nodes, isReplaced }) =>
-      request.intent === 'drop' ? !isReplaced && choosesHost(request, row.host) : nodes.some(node => node.selected),
+      request.intent === 'drop' ? !isReplaced && selectsHost(request, row.host) : nodes.some(node => node.selected),
     )
-    .map(one => refusal('E_RENAMED', machineOf(one), one.message, one.hint));
-  return blockedBy(problems);
+    .map(one => planProblem('E_RENAMED', machineAddressOfRow(one), one.message, one.hint));
+  return refuseIfAny(problems);
 }
 
 /** Registers BEs that run but have no row. */
-export function registerBackends(v: View): Next | null {
-  const lost = v.backends.filter(node => reachable(node) && node.row === null && running(node));
-  return wave(
+export function registerBackends(v: ClusterView): PlannerDecision | null {
+  const lost = v.backends.filter(node => isSelectedAndReachable(node) && node.row === null && isContainerRunning(node));
+  return waveOrNull(
     'register BEs',
-    lost.map(node => step(node, 'register', 'it runs and is not registered', [addBackend(node)])),
+    lost.map(node => nodeStep(node, 'register', 'it runs and is not registered', [addBackendOperation(node)])),
   );
 }
 
-export const startStep = (node: Node): Step =>
-  step(
+export const startContainerStep = (node: ClusterNode): Step =>
+  nodeStep(
     node,
     'start',
     `its container is ${node.container?.state}`,
-    [asBefore(node)],
+    [restartOperation(node)],
     [{ kind: 'already-down', node: node.key }],
   );
 
-const asleep = (node: Node): boolean => reachable(node) && node.container !== null && !running(node) && down(node);
+const asleep = (node: ClusterNode): boolean =>
+  isSelectedAndReachable(node) && node.container !== null && !isContainerRunning(node) && isNodeDown(node);
 
 /** Starts all FEs together, because they open their ports only when a majority runs. */
-export const startFrontendsAsTheyAre = (v: View): Next | null =>
-  wave('start FEs', v.frontends.filter(asleep).map(startStep));
+export const startFrontendsAsTheyAre = (v: ClusterView): PlannerDecision | null =>
+  waveOrNull('start FEs', v.frontends.filter(asleep).map(startContainerStep));
 
-export const startBackendsAsTheyAre = (v: View): Next | null =>
-  wave('start BEs', v.backends.filter(asleep).map(startStep));
+export const startBackendsAsTheyAre = (v: ClusterView): PlannerDecision | null =>
+  waveOrNull('start BEs', v.backends.filter(asleep).map(startContainerStep));
 
 /** Stops the chosen nodes: BEs first, then observers and followers, and the leader last. */
-export function stopChosen(v: View): Next | null {
+export function stopSelectedNodes(v: ClusterView): PlannerDecision | null {
   const whole = v.request.hosts === null && v.request.service === null;
-  const awake = (node: Node) => reachable(node) && running(node);
+  const awake = (node: ClusterNode) => isSelectedAndReachable(node) && isContainerRunning(node);
   const backends = v.backends.filter(awake);
   const frontends = v.frontends.filter(awake);
   return whole ? stopAll(v, backends, frontends) : (stopBackend(v, backends) ?? stopFrontend(v, frontends));
 }
 
-const stopStep = (node: Node, reason: string, gates: readonly Gate[] = []): Step =>
-  step(node, 'stop', reason, [stop(node)], gates);
+const stopStep = (node: ClusterNode, reason: string, gates: readonly SafetyGate[] = []): Step =>
+  nodeStep(node, 'stop', reason, [stopOperation(node)], gates);
 
 /** Stops the whole cluster. All BEs stop first and together, so that none accepts writes that the others miss. */
-function stopAll(v: View, backends: readonly BeNode[], frontends: readonly FeNode[]): Next | null {
+function stopAll(v: ClusterView, backends: readonly BeNode[], frontends: readonly FeNode[]): PlannerDecision | null {
   const reason = 'the whole cluster is stopped';
-  const stop = (title: string, nodes: readonly Node[]) =>
-    wave(
+  const stop = (title: string, nodes: readonly ClusterNode[]) =>
+    waveOrNull(
       title,
       nodes.map(node => stopStep(node, reason)),
     );
@@ -91,53 +99,57 @@ function stopAll(v: View, backends: readonly BeNode[], frontends: readonly FeNod
 }
 
 /** Stops one BE at a time, because it stays down until somebody starts it. */
-function stopBackend(v: View, backends: readonly BeNode[]): Next | null {
+function stopBackend(v: ClusterView, backends: readonly BeNode[]): PlannerDecision | null {
   const [first] = backends;
   if (first === undefined) return null;
-  const gate: Gate = { kind: 'replicas-without', nodes: [first.key] };
-  if (!down(first) && !computing(first) && outageOf(v, first) !== null) {
-    return blocked(
+  const gate: SafetyGate = { kind: 'replicas-without', nodes: [first.key] };
+  if (!isNodeDown(first) && !isComputeNode(first) && outageOfRestart(v, first) !== null) {
+    return refuseForNode(
       first,
       'E_OUTAGE',
       `Stopping ${first.key} makes its data unavailable: there are too few replicas of each tablet.`,
       'To stop the whole cluster instead, run stop without choosing hosts.',
     );
   }
-  const reason = holds(gate, v);
+  const reason = whyGateFails(gate, v);
   return reason === null
-    ? wave('stop a BE', [stopStep(first, 'requested for this run', [gate])])
-    : notYet(v, first, reason, v.desired.timeouts.be_ready, 'stopped');
+    ? waveOrNull('stop a BE', [stopStep(first, 'requested for this run', [gate])])
+    : waitOrPostpone(v, first, reason, v.desired.timeouts.be_ready, 'stopped');
 }
 
-function stopFrontend(v: View, frontends: readonly FeNode[]): Next | null {
-  const [first] = frontends.toSorted((a, b) => stopRank(v, a) - stopRank(v, b));
+function stopFrontend(v: ClusterView, frontends: readonly FeNode[]): PlannerDecision | null {
+  const [first] = frontends.toSorted((a, b) => frontendStopRank(v, a) - frontendStopRank(v, b));
   if (first === undefined) return null;
-  return stopIfSpared(v, first, { title: 'stop an FE', reason: 'requested for this run', what: 'stopped' });
+  return stopFrontendIfQuorumHolds(v, first, {
+    title: 'stop an FE',
+    reason: 'requested for this run',
+    what: 'stopped',
+  });
 }
 
 /** Drops rows that cluster.yaml does not name, one FE at a time, or nothing if a single row is unsafe to drop. */
-export function dropUndeclared(v: View): Next | null {
+export function dropUndeclaredRows(v: ClusterView): PlannerDecision | null {
   const { rows } = v;
   if (rows === null) return null;
   const declared = declaredRows(v);
   const { request } = v;
-  const chosen = (row: FrontendRow | BackendRow) => choosesHost(request, row.host) && !declared.has(row);
-  const frontends = choosesService(request, 'starrocks-fe') ? rows.frontends.filter(chosen) : [];
+  const chosen = (row: FrontendRow | BackendRow) => selectsHost(request, row.host) && !declared.has(row);
+  const frontends = selectsService(request, 'starrocks-fe') ? rows.frontends.filter(chosen) : [];
   const backends = request.service === 'starrocks-fe' ? [] : rows.backends.filter(chosen);
   const problems = [
     ...stillDeclared(v),
-    ...frontends.flatMap(row => mayDropFrontend(v, row)),
-    ...backends.flatMap(row => mayDropBackend(v, row)),
+    ...frontends.flatMap(row => frontendDropProblems(v, row)),
+    ...backends.flatMap(row => backendDropProblems(v, row)),
   ];
   if (problems.length > 0) return { kind: 'blocked', problems };
   const [first] = frontends;
-  if (first !== undefined) return wave('drop an FE', [dropFrontend(first)]);
-  return wave('drop BEs', backends.map(dropBackend));
+  if (first !== undefined) return waveOrNull('drop an FE', [dropFrontend(first)]);
+  return waveOrNull('drop BEs', backends.map(dropBackend));
 }
 
-const declaredRows = (v: View) => new Set([...v.frontends, ...v.backends].map(node => node.row));
+const declaredRows = (v: ClusterView) => new Set([...v.frontends, ...v.backends].map(node => node.row));
 
-const dropStep = (host: string, service: ServiceName, statement: Statement): Step => ({
+const dropStep = (host: string, service: ServiceName, statement: SqlStatement): Step => ({
   ...machineStep(host, 'drop', 'it is not in cluster.yaml', [{ kind: 'sql', statement }]),
   service,
 });
@@ -151,7 +163,7 @@ const dropBackend = ({ host, heartbeat_port: port, computes }: BackendRow): Step
     : dropStep(host, 'starrocks-be', { kind: 'dropBackend', host, port });
 
 /** People who choose a host that is still in cluster.yaml need a deploy, not `drop`. */
-const stillDeclared = (v: View): Problem[] =>
+const stillDeclared = (v: ClusterView): Problem[] =>
   v.desired.hosts
     .filter(({ address }) => v.request.hosts?.has(address) === true)
     .filter(({ address }) =>
@@ -159,7 +171,7 @@ const stillDeclared = (v: View): Problem[] =>
     )
     .filter(({ address }) => !undeclaredAt(v, address))
     .map(({ address }) =>
-      refusal(
+      planProblem(
         'E_DECLARED',
         address,
         `${address} is in cluster.yaml, so it is not dropped.`,
@@ -167,17 +179,17 @@ const stillDeclared = (v: View): Problem[] =>
       ),
     );
 
-const undeclaredAt = (v: View, address: string): boolean => {
+const undeclaredAt = (v: ClusterView, address: string): boolean => {
   const declared = declaredRows(v);
   const all = [...(v.rows?.frontends ?? []), ...(v.rows?.backends ?? [])];
   return all.some(row => row.host === address && !declared.has(row));
 };
 
-function mayDropFrontend(v: View, row: FrontendRow): Problem[] {
-  const at = placeOf(row);
+function frontendDropProblems(v: ClusterView, row: FrontendRow): Problem[] {
+  const at = rowEndpoint(row);
   if (row.host === v.rows?.leader) {
     return [
-      refusal(
+      planProblem(
         'E_LEADER',
         row.host,
         `The FE ${at} is the leader, so it cannot be dropped.`,
@@ -187,7 +199,7 @@ function mayDropFrontend(v: View, row: FrontendRow): Problem[] {
   }
   if (row.alive) {
     return [
-      refusal(
+      planProblem(
         'E_STILL_RUNS',
         row.host,
         `The FE ${at} still runs. If it is dropped now, it keeps answering from old metadata.`,
@@ -196,12 +208,12 @@ function mayDropFrontend(v: View, row: FrontendRow): Problem[] {
     ];
   }
   if (row.role === 'OBSERVER') return [];
-  const others = electing(v).filter(one => one !== row);
+  const others = voterRows(v).filter(one => one !== row);
   const up = others.filter(one => one.alive && one.join).length;
-  const needed = neededForDrop(v);
+  const needed = votesNeededForDrop(v);
   if (up >= needed) return [];
   return [
-    refusal(
+    planProblem(
       'E_QUORUM',
       row.host,
       `Without ${at}, ${up} of ${others.length} followers are up, but a majority needs ${needed}.`,
@@ -210,13 +222,13 @@ function mayDropFrontend(v: View, row: FrontendRow): Problem[] {
   ];
 }
 
-function mayDropBackend(v: View, row: BackendRow): Problem[] {
+function backendDropProblems(v: ClusterView, row: BackendRow): Problem[] {
   if (row.computes === true) return [];
-  const at = placeOf(row);
+  const at = rowEndpoint(row);
   // StarRocks itself refuses only if a tablet has a single replica. Other tablets would keep too few replicas.
   if (row.tablet_num > 0) {
     return [
-      refusal(
+      planProblem(
         'E_TABLETS',
         row.host,
         `The BE ${at} still holds ${row.tablet_num} tablets, so it cannot be dropped.`,
@@ -226,7 +238,7 @@ function mayDropBackend(v: View, row: BackendRow): Problem[] {
   }
   if (row.alive && !row.system_decommissioned) {
     return [
-      refusal(
+      planProblem(
         'E_STILL_RUNS',
         row.host,
         `The BE ${at} still runs and can receive tablets at any moment.`,
@@ -237,7 +249,7 @@ function mayDropBackend(v: View, row: BackendRow): Problem[] {
   const left = (v.rows?.backends ?? []).filter(one => one !== row && one.alive && one.computes !== true).length;
   if (left >= v.desired.default_replication_num) return [];
   return [
-    refusal(
+    planProblem(
       'E_REPLICAS',
       row.host,
       `Without ${at}, ${left} BEs are alive, but each tablet needs ${v.desired.default_replication_num} replicas.`,

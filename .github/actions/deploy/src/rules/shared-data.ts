@@ -1,15 +1,15 @@
 import type { Problem } from '../error.ts';
-import type { View } from '../world/situation.ts';
-import { refusal } from './rule.ts';
+import type { ClusterView } from '../world/situation.ts';
+import { planProblem } from './rule.ts';
 
 /** An FE exits if its mode is not that of its metadata, and tables stay where they were created. */
-export function otherStorage(v: View): readonly Problem[] {
+export function storageMismatchProblems(v: ClusterView): readonly Problem[] {
   const wanted = v.desired.shared_data;
   const founded = v.frontends.find(({ machine }) => machine?.fe.meta === 'whole');
   const isShared = founded?.machine?.fe.shared_data === true;
   if (founded !== undefined && isShared !== (wanted !== undefined)) {
     return [
-      refusal(
+      planProblem(
         'E_OTHER_STORAGE',
         founded.host.address,
         isShared
@@ -22,7 +22,7 @@ export function otherStorage(v: View): readonly Problem[] {
   const there = v.rows?.volume;
   if (wanted === undefined || there == null || there.location === wanted.location) return [];
   return [
-    refusal(
+    planProblem(
       'E_OTHER_STORAGE',
       null,
       `The cluster keeps its data in ${there.location}, but cluster.yaml says ${wanted.location}.`,

@@ -1,12 +1,25 @@
 import type { CompiledHost, ServiceName, ToolName, ToolService } from '#compiler/contract/cluster-json.ts';
-import { TOOL_DATA } from '#compiler/contract/tool-data.ts';
+import { TOOL_DATA_FOLDERS } from '#compiler/contract/tool-data.ts';
 import type { Operation } from '../world/operation.ts';
-import { isIdle, isProxy, isTool, KEEPALIVED, placesOf } from '../world/place.ts';
-import { choosesHost, choosesService, keptRunning, staleFiles, type View } from '../world/situation.ts';
-import type { Next, Step } from '../world/step.ts';
-import { type Container, doesAnswer, type HostWorld, nodeKey } from '../world/world.ts';
+import { hasNoNodes, isProxy, isTool, KEEPALIVED, placementsOf } from '../world/place.ts';
+import {
+  type ClusterView,
+  isRunningOrRestarting,
+  selectsHost,
+  selectsService,
+  staleFiles,
+} from '../world/situation.ts';
+import type { PlannerDecision, Step } from '../world/step.ts';
+import { type Container, nodeAnswers, nodeKey, type ObservedMachine } from '../world/world.ts';
 import { refreshStep } from './live.ts';
-import { activate, pull, removeContainer, stage, step, stop } from './rule.ts';
+import {
+  activateOperation,
+  nodeStep,
+  pullOperation,
+  removeContainerOperation,
+  stageOperation,
+  stopOperation,
+} from './rule.ts';
 
 /*
  * These rules manage HAProxy, keepalived, Prometheus, Alertmanager and Grafana, and the files of machines without
@@ -17,16 +30,16 @@ interface Tool {
   readonly host: CompiledHost;
   readonly service: ToolService;
   readonly key: string;
-  readonly machine: HostWorld;
+  readonly machine: ObservedMachine;
   readonly container: Container | null;
 }
 
-const chosen = ({ request }: View, address: string, name: ServiceName | null): boolean =>
-  choosesHost(request, address) && choosesService(request, name);
+const chosen = ({ request }: ClusterView, address: string, name: ServiceName | null): boolean =>
+  selectsHost(request, address) && selectsService(request, name);
 
 /** The declared tools on machines that were reached. */
-const everyTool = (v: View): Tool[] =>
-  placesOf(v.desired.hosts).tools.flatMap(({ host, service, key }) => {
+const everyTool = (v: ClusterView): Tool[] =>
+  placementsOf(v.desired.hosts).tools.flatMap(({ host, service, key }) => {
     const machine = v.machines.get(host.address);
     if (machine === undefined) return [];
     return {
@@ -39,10 +52,11 @@ const everyTool = (v: View): Tool[] =>
   });
 
 /** Returns the declared tools that this run may change. */
-const toolsOf = (v: View): Tool[] => everyTool(v).filter(({ host, service }) => chosen(v, host.address, service.name));
+const toolsOf = (v: ClusterView): Tool[] =>
+  everyTool(v).filter(({ host, service }) => chosen(v, host.address, service.name));
 
 /** The first of these steps that has not failed in this run. */
-function oneOf(v: View, steps: readonly Step[]): Next | null {
+function firstUnfailedStep(v: ClusterView, steps: readonly Step[]): PlannerDecision | null {
   const step = steps.find(({ host, service }) => !v.memory.spared?.includes(nodeKey(host ?? '', service ?? '')));
   if (step === undefined) return null;
   const what = isProxy(step.service ?? '') ? 'proxy of clients' : 'monitoring';
@@ -51,73 +65,77 @@ function oneOf(v: View, steps: readonly Step[]): Next | null {
 }
 
 /** Uploads what the machine lacks. No node waits for it, so nothing is prepared before this step. */
-const upload = (host: CompiledHost, machine: HostWorld): Operation[] =>
-  machine.staged.includes(host.digest) ? [] : [stage(host)];
+const upload = (host: CompiledHost, machine: ObservedMachine): Operation[] =>
+  machine.staged.includes(host.digest) ? [] : [stageOperation(host)];
 
-const refreshed = (host: CompiledHost, machine: HostWorld): Step[] =>
+const refreshed = (host: CompiledHost, machine: ObservedMachine): Step[] =>
   refreshStep(host, staleFiles(host, machine), false, upload(host, machine));
 
-const isCurrent = (tool: Tool): boolean => keptRunning(tool) && tool.container?.digest === tool.service.digest;
+const isCurrent = (tool: Tool): boolean =>
+  isRunningOrRestarting(tool) && tool.container?.digest === tool.service.digest;
 
 /** Whether a proxy on another machine does not answer, or cannot take the virtual IP. Clients then need this one. */
-const isMissed = (v: View, except: string): boolean =>
+const isOtherProxyDown = (v: ClusterView, except: string): boolean =>
   everyTool(v).some(
-    ({ host, service, key }) => isProxy(service.name) && host.address !== except && !doesAnswer(v.world.answers, key),
+    ({ host, service, key }) => isProxy(service.name) && host.address !== except && !nodeAnswers(v.world.answers, key),
   );
 
 /** Whether clients depend on this proxy. It is replaced only once the proxies of the other machines answer. */
-const isNeeded = (v: View, { host, service, key }: Tool): boolean =>
-  isProxy(service.name) && doesAnswer(v.world.answers, key) && isMissed(v, host.address);
+const isNeeded = (v: ClusterView, { host, service, key }: Tool): boolean =>
+  isProxy(service.name) && nodeAnswers(v.world.answers, key) && isOtherProxyDown(v, host.address);
 
 /** The machine with the virtual IP comes last, so that the address moves only once. */
-const holds = ({ service, machine }: Tool): number =>
+const virtualIpRank = ({ service, machine }: Tool): number =>
   Number(isProxy(service.name) && machine.keepalived?.holds === true);
 
 /**
  * Tells running keepalived instances about a new one, which would otherwise take the virtual IP too. Machines with
  * nodes have got their files already.
  */
-function introductions(v: View): Step[] {
+function keepalivedPeerUpdates(v: ClusterView): Step[] {
   const all = toolsOf(v).filter(({ service }) => service.kind === 'keepalived');
   if (all.every(({ container }) => container !== null)) return [];
   return all
-    .filter(tool => keptRunning(tool) && isIdle(tool.host))
+    .filter(tool => isRunningOrRestarting(tool) && hasNoNodes(tool.host))
     .flatMap(({ host, machine }) => refreshed(host, machine));
 }
 
-export function startTools(v: View): Next | null {
+export function startTools(v: ClusterView): PlannerDecision | null {
   const steps = toolsOf(v)
     .filter(tool => !isCurrent(tool) && !isNeeded(v, tool))
-    .toSorted((a, b) => holds(a) - holds(b))
+    .toSorted((a, b) => virtualIpRank(a) - virtualIpRank(b))
     .map(tool => {
       const { host, service, machine, container } = tool;
       const { image } = service;
       const operations: Operation[] = [
         ...upload(host, machine),
-        ...(machine.images[image] ? [] : [pull(host, image)]),
-        activate(tool),
+        ...(machine.images[image] ? [] : [pullOperation(host, image)]),
+        activateOperation(tool),
       ];
-      if (container === null) return step(tool, 'start', 'it is new there', operations);
-      if (!keptRunning(tool)) return step(tool, 'start', `its container is ${container.state}`, operations);
+      if (container === null) return nodeStep(tool, 'start', 'it is new there', operations);
+      if (!isRunningOrRestarting(tool))
+        return nodeStep(tool, 'start', `its container is ${container.state}`, operations);
       const what = container.image === image ? 'its definition differs' : `its image is to be ${image}`;
-      return step(tool, 'replace', what, operations);
+      return nodeStep(tool, 'replace', what, operations);
     });
-  return oneOf(v, [...introductions(v), ...steps]);
+  return firstUnfailedStep(v, [...keepalivedPeerUpdates(v), ...steps]);
 }
 
 /** Starts of a container after which it may count as crashing. */
 const STARTS = 3;
 
 /** Waits for tools that may still be on their way up. The verification reports those that do not answer. */
-export const awaitTools = (v: View): Next | null => awaitProxies(v) ?? awaitSome(v, 'the monitoring answers', false);
+export const awaitTools = (v: ClusterView): PlannerDecision | null =>
+  awaitProxies(v) ?? awaitSome(v, 'the monitoring answers', false);
 
-export const awaitProxies = (v: View): Next | null => awaitSome(v, 'the proxy of clients answers', true);
+export const awaitProxies = (v: ClusterView): PlannerDecision | null =>
+  awaitSome(v, 'the proxy of clients answers', true);
 
-function awaitSome(v: View, reason: string, proxies: boolean): Next | null {
+function awaitSome(v: ClusterView, reason: string, proxies: boolean): PlannerDecision | null {
   const coming = toolsOf(v).filter(({ key, service, container }) => {
     if (isProxy(service.name) !== proxies) return false;
     const crashes = container?.state === 'restarting' && container.restarts >= STARTS;
-    return container !== null && !crashes && !doesAnswer(v.world.answers, key);
+    return container !== null && !crashes && !nodeAnswers(v.world.answers, key);
   });
   if (coming.length === 0 || v.memory.spared?.includes(reason)) return null;
   return {
@@ -134,40 +152,40 @@ function awaitSome(v: View, reason: string, proxies: boolean): Next | null {
  * Removes tools that cluster.yaml no longer names, after the new ones run, and a proxy only when those that stay answer. Their
  * data stays.
  */
-export function removeTools(v: View): Next | null {
-  const declared = new Set(placesOf(v.desired.hosts).tools.map(({ key }) => key));
+export function removeTools(v: ClusterView): PlannerDecision | null {
+  const declared = new Set(placementsOf(v.desired.hosts).tools.map(({ key }) => key));
   const steps = [...v.desired.hosts, ...v.world.leaving].flatMap((host): Step[] =>
     (v.machines.get(host.address)?.containers ?? []).flatMap(container => {
       const { service: name, digest, mounts } = container;
       const key = nodeKey(host.address, name);
       if (!isTool(name) || declared.has(key) || !chosen(v, host.address, name)) return [];
-      if (isProxy(name) && isMissed(v, host.address)) return [];
+      if (isProxy(name) && isOtherProxyDown(v, host.address)) return [];
       const tool = { host, service: { name, digest }, container };
-      const folder = mounts[TOOL_DATA[kindOf(name)]];
+      const folder = mounts[TOOL_DATA_FOLDERS[kindOf(name)]];
       const retire: Operation = {
         ...{ kind: 'retire', host: host.address, service: name },
         folders: folder === undefined ? [] : [folder],
       };
       const reason = folder === undefined ? 'it is no longer in cluster.yaml' : `its data stays in ${folder}`;
-      return [step(tool, 'remove', reason, [stop(tool), removeContainer(tool), retire])];
+      return [nodeStep(tool, 'remove', reason, [stopOperation(tool), removeContainerOperation(tool), retire])];
     }),
   );
   // HAProxy closes its connections while the address is still there, or their clients would not notice.
   const ordered = steps.toSorted((a, b) => Number(a.service === KEEPALIVED) - Number(b.service === KEEPALIVED));
-  return oneOf(v, ordered);
+  return firstUnfailedStep(v, ordered);
 }
 
 const kindOf = (name: ToolName) => name.replace('starrocks-', '') as ToolService['kind'];
 
 /** Replaces files on machines without nodes whose change needs no restart, such as the targets of Prometheus. */
-export function refreshIdle(v: View): Next | null {
+export function refreshToolMachines(v: ClusterView): PlannerDecision | null {
   // A proxy that waits for its turn gets its files when it is replaced. No approved plan has an earlier refresh.
   const waiting = awaitProxies(v) === null ? [] : toolsOf(v).filter(tool => !isCurrent(tool) && isNeeded(v, tool));
   const steps = v.desired.hosts.flatMap((host): Step[] => {
     const machine = v.machines.get(host.address);
-    if (machine === undefined || !isIdle(host) || !chosen(v, host.address, null)) return [];
+    if (machine === undefined || !hasNoNodes(host) || !chosen(v, host.address, null)) return [];
     if (waiting.some(tool => tool.host === host)) return [];
     return refreshed(host, machine);
   });
-  return oneOf(v, steps);
+  return firstUnfailedStep(v, steps);
 }

@@ -1,39 +1,39 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { wayBackAdvice } from '#compiler/releases/advice.ts';
+import { downgradeWarning } from '#compiler/releases/advice.ts';
 import { compareReleases, seriesOf } from '#compiler/releases/order.ts';
-import { detour } from '#compiler/releases/path.ts';
+import { requiredDetour } from '#compiler/releases/path.ts';
 import type { Problem } from '../error.ts';
-import { broughtFolders, movesOf } from '../world/data-moves.ts';
+import { foldersMovedByHand, pendingDataMoves } from '../world/data-moves.ts';
 import { memoize } from '../world/memoize.ts';
 import type { Operation } from '../world/operation.ts';
-import type { FeNode, Node, View } from '../world/situation.ts';
+import type { ClusterNode, ClusterView, FeNode } from '../world/situation.ts';
 import {
-  computing,
-  type ImageTime,
-  lookAt,
-  newestImages,
-  reachable,
-  releasesShown,
+  isComputeNode,
+  isContainerRunning,
+  isNodeUp,
+  isSelectedAndReachable,
+  type MetadataImagePhase,
+  newestMetadataImages,
+  observedReleases,
+  readOnlyView,
   roleDiffers,
-  running,
-  unhealthyAtStart,
-  unhealthyBefore,
-  up,
+  unhealthyTabletBaseline,
+  unhealthyTabletsAtRunStart,
 } from '../world/situation.ts';
-import type { Next, Step } from '../world/step.ts';
-import { type Switches, sameSwitches, type World } from '../world/world.ts';
-import { heldByOutage, OUTAGE_HINT } from './outage.ts';
+import type { PlannerDecision, Step } from '../world/step.ts';
+import { sameSwitches, type UpgradeSwitches, type World } from '../world/world.ts';
+import { nodesHeldByOutage, OUTAGE_HINT } from './outage.ts';
 import {
-  later,
   machineStep,
-  problemAt,
-  type Roll,
+  nodeProblem,
+  nodeStep,
+  observedContainerRef,
+  planProblem,
+  postpone,
+  type RestartStrategy,
   type Rule,
-  refusal,
-  seen,
-  step,
-  towardsDefinition,
-  wave,
+  restartWithNewDefinition,
+  waveOrNull,
 } from './rule.ts';
 
 /*
@@ -48,28 +48,29 @@ export interface VersionChange {
 }
 
 /** The release that a node runs. The row of a silent node may show an older one, so its image tag comes first. */
-const releaseAt = (node: Node): string | null => {
-  const { told, tagged } = releasesShown(node);
+const releaseAt = (node: ClusterNode): string | null => {
+  const { told, tagged } = observedReleases(node);
   return node.answers === true ? (told ?? tagged) : (tagged ?? told);
 };
 
 /** Whether the node still has to change. With the declared image, its row shows the old release until a heartbeat. */
-export function versionDiffers(v: View, node: Node): boolean {
+export function versionDiffers(v: ClusterView, node: ClusterNode): boolean {
   if (node.container?.image === node.service.image) return false;
   const release = releaseAt(node);
   return release !== null && release !== v.desired.version;
 }
 
-const pending = <N extends Node>(v: View, nodes: readonly N[]): N[] => nodes.filter(node => versionDiffers(v, node));
+const pending = <N extends ClusterNode>(v: ClusterView, nodes: readonly N[]): N[] =>
+  nodes.filter(node => versionDiffers(v, node));
 
-const releasesOf = (v: View, nodes: readonly Node[]): string[] =>
+const releasesOf = (v: ClusterView, nodes: readonly ClusterNode[]): string[] =>
   [...new Set(pending(v, nodes).map(node => releaseAt(node) ?? v.desired.version))].sort(compareReleases);
 
-const isNewer = (v: View, release: string | undefined): boolean =>
+const isNewer = (v: ClusterView, release: string | undefined): boolean =>
   release !== undefined && compareReleases(release, v.desired.version) > 0;
 
 /** The part of the release change that is left to do; null if every node runs the declared release. */
-export const versionChange = memoize((v: View): VersionChange | null => {
+export const versionChange = memoize((v: ClusterView): VersionChange | null => {
   const releases = releasesOf(v, [...v.frontends, ...v.backends]);
   const [lowest, highest] = [releases[0], releases.at(-1)];
   if (lowest === undefined || highest === undefined) return null;
@@ -82,23 +83,24 @@ export const versionChange = memoize((v: View): VersionChange | null => {
  * Whether the whole release change is postponed, because one node's restart would cause a forbidden outage. A cluster
  * must not stay between two releases.
  */
-export const releaseWaits = memoize(
-  (v: View): boolean => versionChange(v) !== null && [...heldByOutage(v).keys()].some(node => versionDiffers(v, node)),
+export const isReleaseChangeHeld = memoize(
+  (v: ClusterView): boolean =>
+    versionChange(v) !== null && [...nodesHeldByOutage(v).keys()].some(node => versionDiffers(v, node)),
 );
 
-const changesNow = (v: View): boolean => versionChange(v) !== null && !releaseWaits(v);
+const changesNow = (v: ClusterView): boolean => versionChange(v) !== null && !isReleaseChangeHeld(v);
 
 /** Whether the node keeps its old definition, because an outage holds its own restart or the release change. */
-export const keepsDefinition = (v: View, node: Node): boolean =>
-  releaseWaits(v) ? versionDiffers(v, node) : heldByOutage(v).has(node);
+export const keepsOldDefinition = (v: ClusterView, node: ClusterNode): boolean =>
+  isReleaseChangeHeld(v) ? versionDiffers(v, node) : nodesHeldByOutage(v).has(node);
 
 /** Postpones the release change of every node while an outage holds it. */
-export const awaitOutageOfRelease: Rule = v => {
-  if (!releaseWaits(v)) return null;
-  const outage = [...heldByOutage(v)].find(([node]) => versionDiffers(v, node))?.[1];
-  return later(
-    pending<Node>(v, [...v.frontends, ...v.backends]).map(node =>
-      problemAt(
+export const postponeHeldReleaseChange: Rule = v => {
+  if (!isReleaseChangeHeld(v)) return null;
+  const outage = [...nodesHeldByOutage(v)].find(([node]) => versionDiffers(v, node))?.[1];
+  return postpone(
+    pending<ClusterNode>(v, [...v.frontends, ...v.backends]).map(node =>
+      nodeProblem(
         node,
         'E_OUTAGE',
         `${node.service.name} on ${node.host.address} keeps release ${releaseAt(node)}, because the change to ${v.desired.version} causes an outage of ${outage}.`,
@@ -109,24 +111,24 @@ export const awaitOutageOfRelease: Rule = v => {
 };
 
 /** Whether the node may change its release now, or must wait for others. */
-export function mayChange(v: View, node: Node): boolean {
+export function mayChangeRelease(v: ClusterView, node: ClusterNode): boolean {
   const change = versionChange(v);
   if (change === null || !versionDiffers(v, node)) return true;
-  if (releaseWaits(v)) return false;
+  if (isReleaseChangeHeld(v)) return false;
   const first = change.direction === 'upgrade' ? v.backends : v.frontends;
-  return pending<Node>(v, first).length === 0 || first.some(one => one.key === node.key);
+  return pending<ClusterNode>(v, first).length === 0 || first.some(one => one.key === node.key);
 }
 
 /** Returns all reasons why the release cannot change now; [] if it can. */
-export function versionProblems(v: View): Problem[] {
+export function versionProblems(v: ClusterView): Problem[] {
   const change = versionChange(v);
   if (change === null) return [];
   const { version } = v.desired;
-  const older = pending<Node>(v, v.backends).find(node => !isNewer(v, releaseAt(node) ?? version));
+  const older = pending<ClusterNode>(v, v.backends).find(node => !isNewer(v, releaseAt(node) ?? version));
   if (change.direction === 'downgrade' && older !== undefined) {
     const message = `cluster.yaml says ${version}; an FE runs ${change.from}, and ${older.key} runs ${releaseAt(older)}.`;
     return [
-      refusal(
+      planProblem(
         'E_VERSION_MIXED',
         older.host.address,
         message,
@@ -135,12 +137,12 @@ export function versionProblems(v: View): Problem[] {
     ];
   }
   const path = pathProblems(v).map(({ from, why, instead }) =>
-    refusal('E_VERSION_PATH', null, `StarRocks ${from} cannot change to ${version}: ${why}.`, instead),
+    planProblem('E_VERSION_PATH', null, `StarRocks ${from} cannot change to ${version}: ${why}.`, instead),
   );
   const part =
     v.request.hosts !== null || v.request.service !== null
       ? [
-          refusal(
+          planProblem(
             'E_VERSION_PART',
             null,
             `The change from ${change.from} to ${version} must cover all machines, not only some of them.`,
@@ -151,7 +153,7 @@ export function versionProblems(v: View): Problem[] {
   const away = v.desired.hosts
     .filter(host => v.world.hosts[host.address]?.known !== true)
     .map(host =>
-      refusal(
+      planProblem(
         'E_VERSION_AWAY',
         host.address,
         `The change from ${change.from} to ${version} needs every machine, but ${host.address} cannot be checked: ${whyUnseen(v, host.address)}.`,
@@ -162,8 +164,8 @@ export function versionProblems(v: View): Problem[] {
     ...path,
     ...part,
     ...away,
-    ...alsoWanted(v).map(what =>
-      refusal(
+    ...otherPendingChanges(v).map(what =>
+      planProblem(
         'E_VERSION_AND_MORE',
         what.host,
         `The release changes from ${change.from} to ${version}, and at the same time ${what.does}.`,
@@ -174,10 +176,10 @@ export function versionProblems(v: View): Problem[] {
 }
 
 /** The first reason for each running release that cannot change to the declared one. */
-function pathProblems(v: View): { readonly from: string; readonly why: string; readonly instead: string }[] {
+function pathProblems(v: ClusterView): { readonly from: string; readonly why: string; readonly instead: string }[] {
   const ways = (['fe', 'be'] as const).flatMap(kind =>
     releasesOf(v, kind === 'fe' ? v.frontends : v.backends).flatMap(from => {
-      const way = detour(kind, from, v.desired.version);
+      const way = requiredDetour(kind, from, v.desired.version);
       return way === null ? [] : [{ from, ...way }];
     }),
   );
@@ -191,13 +193,13 @@ function pathProblems(v: View): { readonly from: string; readonly why: string; r
   return ways.filter((way, at) => ways.findIndex(one => one.from === way.from) === at);
 }
 
-function whyUnseen(v: View, address: string): string {
+function whyUnseen(v: ClusterView, address: string): string {
   const answer = v.world.hosts[address];
   return answer === undefined || answer.known ? 'it was not asked' : answer.reason;
 }
 
 /** Other changes in cluster.yaml. They would run in a cluster of two releases, so the release change refuses them. */
-function alsoWanted(v: View): { readonly host: string; readonly does: string }[] {
+function otherPendingChanges(v: ClusterView): { readonly host: string; readonly does: string }[] {
   const added = [...v.frontends, ...v.backends].filter(node => node.row === null && node.container === null);
   // Without a leader, a node on an unreachable machine may still be registered.
   const leaving = [...v.leavingFrontends, ...v.leavingBackends].filter(node =>
@@ -205,9 +207,9 @@ function alsoWanted(v: View): { readonly host: string; readonly does: string }[]
   );
   const turned = v.frontends.filter(roleDiffers);
   const moving = [...v.frontends, ...v.backends].filter(
-    node => movesOf(node.service, node.machine).length + broughtFolders(node).length > 0,
+    node => pendingDataMoves(node.service, node.machine).length + foldersMovedByHand(node).length > 0,
   );
-  const says = (nodes: readonly Node[], does: string) =>
+  const says = (nodes: readonly ClusterNode[], does: string) =>
     nodes.map(node => ({ host: node.host.address, does: `${node.key} ${does}` }));
   if (v.rows === null) return says(leaving, 'is to leave');
   return [
@@ -220,21 +222,21 @@ function alsoWanted(v: View): { readonly host: string; readonly does: string }[]
 
 /** Returns warnings for people who approve a release change: there may be no way back. [] if there is one. */
 export function upgradeWarnings(desired: ClusterJson, world: World): string[] {
-  const v = lookAt(desired, world);
+  const v = readOnlyView(desired, world);
   const [from] = releasesOf(v, v.frontends);
-  const advice = from === undefined ? null : wayBackAdvice(from, v.desired.version);
+  const advice = from === undefined ? null : downgradeWarning(from, v.desired.version);
   return advice === null ? [] : [advice];
 }
 
 /** Brings a node to its declared definition, including a new release. */
-export const towardsRelease =
-  (v: View): Roll =>
+export const restartWithNewRelease =
+  (v: ClusterView): RestartStrategy =>
   node => {
     const change = versionChange(v);
-    if (change === null || !versionDiffers(v, node)) return towardsDefinition(v)(node);
-    const { operations } = towardsDefinition(v)(node);
+    if (change === null || !versionDiffers(v, node)) return restartWithNewDefinition(v)(node);
+    const { operations } = restartWithNewDefinition(v)(node);
     const from = releaseAt(node) ?? change.from;
-    const { host, expects } = seen(node);
+    const { host, expects } = observedContainerRef(node);
     // The older release may be unable to read metadata that the newer one has written. This copy is the way back.
     const copy: Operation = { kind: 'copyMetadata', host, expects, release: from };
     const before = node.service.kind === 'fe' ? [copy] : [];
@@ -246,50 +248,50 @@ export const towardsRelease =
   };
 
 /** Whether no BE runs the new release yet. Then one BE tries it alone. */
-export function isTrial(v: View): boolean {
-  return versionChange(v) !== null && v.backends.every(node => computing(node) || versionDiffers(v, node));
+export function needsCanaryBackend(v: ClusterView): boolean {
+  return versionChange(v) !== null && v.backends.every(node => isComputeNode(node) || versionDiffers(v, node));
 }
 
-const OFF = {
+const BALANCING_OFF = {
   tablet_sched_max_scheduling_tablets: '0',
   tablet_sched_max_balancing_tablets: '0',
   tablet_sched_disable_balance: 'true',
   tablet_sched_disable_colocate_balance: 'true',
-} satisfies Partial<Switches>;
+} satisfies Partial<UpgradeSwitches>;
 
 /**
  * Whether an FE must still go back to an older series while a newer FE may lead. An older FE exits at the first journal
  * entry that it does not know (EditLog.loadJournal), unless a setting lets it skip the entry (downgrade.md).
  */
-const goesBackASeries = (v: View): boolean =>
+const goesBackASeries = (v: ClusterView): boolean =>
   releasesOf(v, v.frontends).some(release => isNewer(v, release) && seriesOf(release) !== seriesOf(v.desired.version));
 
 /** The settings from before the release change; null if none are saved. */
-const saved = (v: View): Switches | null =>
+const savedSwitches = (v: ClusterView): UpgradeSwitches | null =>
   v.frontends.map(node => node.machine?.fe.state.switches ?? null).find(one => one !== null) ?? null;
 
 const readsNewer = (node: FeNode): boolean => node.machine?.fe.state.reads_newer === true;
 
 /** Whether tablet balancing may still be off on an FE. */
-export const balanceIsHeld = (v: View): boolean => saved(v) !== null;
+export const isBalancingSuspended = (v: ClusterView): boolean => savedSwitches(v) !== null;
 
 /** Saves the settings on the machines of all FEs, so that a later run can restore them if this one is killed. */
-export const saveSwitches: Rule = v => {
+export const saveUpgradeSwitches: Rule = v => {
   if (!changesNow(v)) return null;
   const back = goesBackASeries(v);
-  const before = saved(v);
-  const lacking = v.frontends.filter(node => reachable(node) && back && !readsNewer(node));
+  const before = savedSwitches(v);
+  const lacking = v.frontends.filter(node => isSelectedAndReachable(node) && back && !readsNewer(node));
   if (lacking.length === 0 && (before !== null || v.backends.length === 0)) return null;
   const now = before ?? v.world.switches[v.rows?.leader ?? ''];
   if (now === undefined) {
     const reason = 'the leader reports its tablet balancing settings';
     return { kind: 'wait', reason, hosts: [], service: null, limit_seconds: v.desired.timeouts.query };
   }
-  const unhealthy = before === null ? unhealthyAtStart(v) : unhealthyBefore(v);
-  return wave(
+  const unhealthy = before === null ? unhealthyTabletsAtRunStart(v) : unhealthyTabletBaseline(v);
+  return waveOrNull(
     'save the tablet balancing settings',
     v.frontends
-      .filter(reachable)
+      .filter(isSelectedAndReachable)
       .map(node =>
         note(node, 'they change during the release change', { switches: now, unhealthy, reads_newer: back }),
       ),
@@ -300,17 +302,18 @@ const note = (
   node: FeNode,
   reason: string,
   written: Pick<Extract<Operation, { kind: 'writeSwitches' }>, 'switches' | 'unhealthy' | 'reads_newer'>,
-): Step => step(node, 'note', reason, [{ kind: 'writeSwitches', host: node.host.address, ...written }]);
+): Step => nodeStep(node, 'note', reason, [{ kind: 'writeSwitches', host: node.host.address, ...written }]);
 
 /**
  * Switches balancing off, so that the cluster does not copy the tablets of a BE that only restarts. An FE forgets this
  * when it restarts, so the rule repeats it. Unhealthy tablets may be repaired before the next node restarts.
  */
-export const holdBalance: Rule = v => {
-  const before = saved(v);
+export const suspendBalancing: Rule = v => {
+  const before = savedSwitches(v);
   if (!changesNow(v) || before === null) return null;
   const silent = v.frontends.filter(
-    node => up(node, v.memory) && v.world.switches[node.host.address] === undefined && reachable(node),
+    node =>
+      isNodeUp(node, v.memory) && v.world.switches[node.host.address] === undefined && isSelectedAndReachable(node),
   );
   if (silent.length > 0) {
     const hosts = silent.map(node => node.host.address);
@@ -318,32 +321,37 @@ export const holdBalance: Rule = v => {
     return { kind: 'wait', reason, hosts, service: 'starrocks-fe', limit_seconds: v.desired.timeouts.query };
   }
   const name = 'tablet_sched_max_scheduling_tablets';
-  const healing = (v.rows?.unhealthy_tablets ?? 0) > unhealthyBefore(v);
-  const wanted = { ...whileReleasesDiffer(v, before), ...OFF, ...(healing && { [name]: before[name] }) };
+  const healing = (v.rows?.unhealthy_tablets ?? 0) > unhealthyTabletBaseline(v);
+  const wanted = { ...whileReleasesDiffer(v, before), ...BALANCING_OFF, ...(healing && { [name]: before[name] }) };
   return switchTo(v, 'hold', wanted, healing ? 'allow tablet repair' : 'switch tablet balancing and cloning off');
 };
 
 /** A newer FE may lead until the last FE has gone back, so older ones must skip unknown journal entries. */
-const whileReleasesDiffer = (v: View, before: Switches): Switches =>
+const whileReleasesDiffer = (v: ClusterView, before: UpgradeSwitches): UpgradeSwitches =>
   goesBackASeries(v) || v.frontends.some(readsNewer)
     ? { ...before, metadata_ignore_unknown_operation_type: 'true' }
     : before;
 
-function switchTo(v: View, action: 'hold' | 'resume', wanted: Switches, title: string): Next | null {
+function switchTo(
+  v: ClusterView,
+  action: 'hold' | 'resume',
+  wanted: UpgradeSwitches,
+  title: string,
+): PlannerDecision | null {
   if (Object.values(v.world.switches).every(one => sameSwitches(one, wanted))) return null;
   const operations: Operation[] = [{ kind: 'sql', statement: { kind: 'setSwitches', switches: wanted } }];
-  return wave(title, [machineStep(null, action, title, operations)]);
+  return waveOrNull(title, [machineStep(null, action, title, operations)]);
 }
 
 /** A running FE that does not report its settings may still have balancing off. A stopped FE forgets them by itself. */
-const isAsBefore = (v: View, node: FeNode, before: Switches): boolean => {
+const isAsBefore = (v: ClusterView, node: FeNode, before: UpgradeSwitches): boolean => {
   const now = v.world.switches[node.host.address];
-  return now === undefined ? !running(node) : sameSwitches(now, before);
+  return now === undefined ? !isContainerRunning(node) : sameSwitches(now, before);
 };
 
 /** Restores balancing before it deletes the saved settings, so that the next run can finish if this one is killed. */
-export const bringBalanceBack: Rule = v => {
-  const before = saved(v);
+export const restoreBalancing: Rule = v => {
+  const before = savedSwitches(v);
   if (before === null) return null;
   // Some FEs have yet to go back. One of them may become the leader, so the older FEs must still read its journal.
   const reads_newer = versionChange(v) !== null && v.frontends.some(readsNewer);
@@ -351,44 +359,49 @@ export const bringBalanceBack: Rule = v => {
   const told = switchTo(v, 'resume', wanted, 'restore tablet balancing and cloning');
   if (told !== null) return told;
   const written = v.frontends.filter(
-    node => reachable(node) && node.machine?.fe.state.switches != null && isAsBefore(v, node, wanted),
+    node => isSelectedAndReachable(node) && node.machine?.fe.state.switches != null && isAsBefore(v, node, wanted),
   );
-  return wave(
+  return waveOrNull(
     'forget the saved balancing settings',
     written.map(node => note(node, 'they are restored', { switches: null, unhealthy: null, reads_newer })),
   );
 };
 
-export const bringBalanceBackAtEnd: Rule = v => (changesNow(v) ? null : bringBalanceBack(v));
+export const restoreBalancingAfterReleaseChange: Rule = v => (changesNow(v) ? null : restoreBalancing(v));
 
 /**
  * A newer release that cannot replay the journal starts from this image. The image is written before any node changes
  * its release, so that unwritable metadata stops the deploy while nothing has changed.
  */
-export const makeImage: Rule = v => {
+export const createImageBeforeReleaseChange: Rule = v => {
   const changing = pending(v, v.frontends);
-  return changing.length === 0 || releaseWaits(v)
+  return changing.length === 0 || isReleaseChangeHeld(v)
     ? null
     : imageOn(v, changing, 'before', 'before the first node changes its release');
 };
 
 /** A new image replaces the journal entries of the newer release, so that older FEs no longer have to skip them. */
-export const makeImageOfOlder: Rule = v =>
+export const createImageAfterDowngrade: Rule = v =>
   versionChange(v) === null && v.frontends.some(readsNewer)
     ? imageOn(v, v.frontends, 'after', 'every FE is back at the older release')
     : null;
 
-function imageOn(v: View, frontends: readonly FeNode[], when: ImageTime, reason: string): Next | null {
+function imageOn(
+  v: ClusterView,
+  frontends: readonly FeNode[],
+  when: MetadataImagePhase,
+  reason: string,
+): PlannerDecision | null {
   const asked = v.memory.images?.[when];
   if (asked === undefined) {
     const operations: Operation[] = [{ kind: 'sql', statement: { kind: 'createImage', when } }];
-    return wave('write the metadata as an image', [machineStep(null, 'image', reason, operations)]);
+    return waveOrNull('write the metadata as an image', [machineStep(null, 'image', reason, operations)]);
   }
   const behind = (which: number): string[] =>
     frontends.flatMap(node => {
       const before = asked[node.host.address]?.[which];
-      if (before === undefined || !up(node, v.memory)) return [];
-      const now = node.machine === null ? -1 : (newestImages(node.machine.fe)[which] ?? -1);
+      if (before === undefined || !isNodeUp(node, v.memory)) return [];
+      const now = node.machine === null ? -1 : (newestMetadataImages(node.machine.fe)[which] ?? -1);
       return now > before ? [] : [node.host.address];
     });
   const wait = (hosts: readonly string[], what: string, limit_seconds: number) => ({

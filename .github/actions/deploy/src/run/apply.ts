@@ -2,21 +2,21 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { plural } from '#compiler/diagnostics/counted.ts';
 import { BE_STOP_SECONDS } from '#compiler/emit/stop-time.ts';
 import type { Plan } from '../plan/plan.ts';
-import { firstMemory, type Request, type View, view } from '../world/situation.ts';
+import { buildView, type ClusterView, initialRunMemory, type RunRequest } from '../world/situation.ts';
 import type { Step } from '../world/step.ts';
 import type { World } from '../world/world.ts';
 import { JobWaits } from './await-jobs.ts';
-import { awaitRepairs } from './await-repairs.ts';
+import { waitForTabletRepairs } from './await-repairs.ts';
 import type { StepRecord } from './contract.ts';
-import { type Convergence, converge } from './converge.ts';
-import type { Machines } from './fleet.ts';
-import { oldData } from './old-data.ts';
-import { type Clients, playClients } from './play-clients.ts';
+import { type ConvergeResult, converge } from './converge.ts';
+import type { ClusterMachines } from './fleet.ts';
+import { oldDataNotes } from './old-data.ts';
+import { type SimulatedClients, startSimulatedClients } from './play-clients.ts';
 import type { RunOptions } from './run-state.ts';
 import { TabletWatch } from './tablet-watch.ts';
 
-interface Applied extends Convergence {
-  readonly waiting: NonNullable<Convergence['waiting']>;
+interface Applied extends ConvergeResult {
+  readonly waiting: NonNullable<ConvergeResult['waiting']>;
   readonly notes: readonly string[];
 }
 
@@ -24,10 +24,10 @@ interface Applied extends Convergence {
  * Changes the cluster until it is as declared, while simulated clients probe it.
  * @param world as observed under the lock
  */
-export async function apply(
+export async function applyPlan(
   options: RunOptions,
-  machines: Machines,
-  clients: Clients,
+  machines: ClusterMachines,
+  clients: SimulatedClients,
   world: World,
   { waves, waiting }: Plan,
 ): Promise<Applied> {
@@ -42,29 +42,32 @@ export async function apply(
     limitMs: timeouts.be_ready * 1000,
     onProgress,
   });
-  const start = await awaitRepairs(view({ desired: cluster, world, request, memory: firstMemory(world) }), {
-    onProgress,
-    signal,
-    tablets,
-    steps: waves.flatMap(wave => wave.steps),
-    observe: before => machines.observe(before, { machines: [], answers: 'all' }),
-  });
-  const { fleet, before } = playClients(options, machines, clients, start);
+  const start = await waitForTabletRepairs(
+    buildView({ desired: cluster, world, request, memory: initialRunMemory(world) }),
+    {
+      onProgress,
+      signal,
+      tablets,
+      steps: waves.flatMap(wave => wave.steps),
+      observe: before => machines.observe(before, { machines: [], answers: 'all' }),
+    },
+  );
+  const { fleet, before } = startSimulatedClients(options, machines, clients, start);
   const ask = (leader: string) => live.runningJobs(leader);
   const jobs = new JobWaits({ ask, onProgress, signal, limitMs: timeouts.jobs * 1000, mayInterrupt });
-  const awaits = async (steps: readonly Step[], v: View) =>
+  const awaits = async (steps: readonly Step[], v: ClusterView) =>
     (await jobs.before(steps, v)) || (await tablets.before(steps, v)) || (await before(steps));
   const done = await converge(cluster, fleet, start, request, { approved, onProgress, signal, awaits, tablets });
   const notes = [
     ...jobs.notes,
-    ...overdueLoads(live.loadWaits.overdue),
-    ...samePassword(cluster, done.records),
-    ...oldData(done.records),
+    ...overdueLoadNotes(live.loadWaits.overdue),
+    ...samePasswordNotes(cluster, done.records),
+    ...oldDataNotes(done.records),
   ];
   return { ...done, waiting: done.waiting ?? waiting, notes };
 }
 
-const overdueLoads = (count: number): string[] =>
+const overdueLoadNotes = (count: number): string[] =>
   count === 0
     ? []
     : [
@@ -72,19 +75,19 @@ const overdueLoads = (count: number): string[] =>
       ];
 
 /** After a run has stopped halfway, switches tablet repair and balancing back on and takes BEs off the blacklist. */
-export async function rebalance(
+export async function rebalanceAfterFailure(
   { desired, onProgress, signal }: RunOptions,
-  machines: Machines,
+  machines: ClusterMachines,
   start: World,
-): Promise<Pick<Convergence, 'world' | 'records' | 'problems'>> {
-  const request: Request = { hosts: machines.locked, service: null, intent: 'rebalance' };
+): Promise<Pick<ConvergeResult, 'world' | 'records' | 'problems'>> {
+  const request: RunRequest = { hosts: machines.locked, service: null, intent: 'rebalance' };
   const policy = { approved: null, onProgress, signal };
   const { world, records, problems } = await converge(desired.cluster, machines, start, request, policy);
   return { world, records, problems };
 }
 
 /** Only the user can fix this, because the run knows no other password. */
-const samePassword = ({ user }: ClusterJson, records: readonly StepRecord[]): string[] =>
+const samePasswordNotes = ({ user }: ClusterJson, records: readonly StepRecord[]): string[] =>
   records.some(({ step, outcome }) => step.action === 'user' && outcome === 'done')
     ? [`${user} and root have the same password. Give ${user} one of its own: \`npm run password\`.`]
     : [];

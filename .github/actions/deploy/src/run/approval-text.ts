@@ -6,16 +6,16 @@ import type { Approval, ApprovedStep } from '../plan/approval.ts';
  * Packs an approval into one word, for the output `approval` of a plan. As an input it becomes an environment variable,
  * which Linux limits to 128 KiB; plain JSON exceeds that with 900 services.
  */
-export const approvalText = (approval: Approval): string =>
+export const encodeApproval = (approval: Approval): string =>
   deflateRawSync(JSON.stringify(approval), { level: 9 }).toString('base64');
 
 /** Limits the unpacked size, because a short input could unpack to an enormous text. */
-const UNPACKED = 64 * 2 ** 20;
+const MAX_UNPACKED_BYTES = 64 * 2 ** 20;
 
-/** Reads the text that `approvalText` wrote; '' gives null. @throws DeployError E_APPROVAL */
-export function readApproval(text: string): Approval | null {
+/** Reads the text that `encodeApproval` wrote; '' gives null. @throws DeployError E_APPROVAL */
+export function decodeApproval(text: string): Approval | null {
   if (text.trim() === '') return null;
-  const value = parsed(text);
+  const value = unpack(text);
   if (isApproval(value)) return value;
   throw new DeployError({
     code: 'E_APPROVAL',
@@ -24,10 +24,10 @@ export function readApproval(text: string): Approval | null {
   });
 }
 
-function parsed(text: string): unknown {
+function unpack(text: string): unknown {
   try {
     const packed = Buffer.from(text.trim(), 'base64');
-    return JSON.parse(inflateRawSync(packed, { maxOutputLength: UNPACKED }).toString('utf8'));
+    return JSON.parse(inflateRawSync(packed, { maxOutputLength: MAX_UNPACKED_BYTES }).toString('utf8'));
   } catch {
     return null;
   }

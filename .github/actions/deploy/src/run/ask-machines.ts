@@ -1,36 +1,36 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { diagnose } from '../diagnose/diagnose.ts';
-import { dangers, gateQuestions } from '../diagnose/gate.ts';
-import { logQuestions, questions } from '../diagnose/questions.ts';
-import { orNull, type Problem } from '../error.ts';
-import { type ProbeAnswer, parseProbe, probeCommand, type Question } from '../machine/probe.ts';
+import { diagnoseCluster } from '../diagnose/diagnose.ts';
+import { evaluatePreflight, preflightQuestions } from '../diagnose/gate.ts';
+import { diagnosisQuestions, logQuestions } from '../diagnose/questions.ts';
+import { nullOnDeployError, type Problem } from '../error.ts';
+import { type ProbeAnswer, type ProbeQuestion, parseProbe, probeCommand } from '../machine/probe.ts';
 import type { Plan } from '../plan/plan.ts';
-import type { LogText } from '../report/run-report.ts';
-import { redact } from '../safe-text/redact.ts';
+import type { FetchedLog } from '../report/run-report.ts';
+import { redactText } from '../safe-text/redact.ts';
 import { VERBS } from '../verbs.ts';
-import { RESTARTS } from '../world/step.ts';
+import { RESTART_ACTIONS } from '../world/step.ts';
 import { nodeKey, type World } from '../world/world.ts';
 import { requestedHosts } from './chosen-hosts.ts';
-import type { Machines } from './fleet.ts';
+import type { ClusterMachines } from './fleet.ts';
 import type { RunOptions, RunState } from './run-state.ts';
-import { withCauses } from './with-causes.ts';
+import { withDiagnosedCauses } from './with-causes.ts';
 
 /**
  * Finds the causes of unhealthy nodes: for `diagnose`, after a run has failed in a step, and when a run that changes
  * nothing has found errors.
  */
-export async function explain(options: RunOptions, machines: Machines, state: RunState): Promise<void> {
+export async function diagnoseRun(options: RunOptions, machines: ClusterMachines, state: RunState): Promise<void> {
   const hasFailed = state.problems.length > 0 && state.records.length > 0;
   const isSick = state.findings.some(({ severity }) => severity === 'error') && VERBS[options.mode].kind !== 'change';
   if (options.mode !== 'diagnose' && !hasFailed && !isSick) return;
   const { world } = state;
   const { cluster } = options.desired;
   if (world === null) return;
-  const answers = await probe(options, machines, questions(cluster, world));
-  const found = diagnose(cluster, world, answers, changesOf(state));
+  const answers = await probeMachines(options, machines, diagnosisQuestions(cluster, world));
+  const found = diagnoseCluster(cluster, world, answers, restartReasons(state));
   // Other runs list what is not deployed elsewhere in their report.
   state.diagnoses = options.mode === 'diagnose' ? found : found.filter(({ code }) => code !== 'D_NOT_DEPLOYED');
-  state.findings = withCauses(state.findings, state.diagnoses);
+  state.findings = withDiagnosedCauses(state.findings, state.diagnoses);
   if (options.mode !== 'diagnose') return;
   // The diagnoses name the machines that were not reached.
   state.problems = [];
@@ -38,19 +38,19 @@ export async function explain(options: RunOptions, machines: Machines, state: Ru
 }
 
 /** Returns why this run has restarted nodes, by node key. */
-const changesOf = ({ records }: RunState): ReadonlyMap<string, string> =>
+const restartReasons = ({ records }: RunState): ReadonlyMap<string, string> =>
   new Map(
     records.flatMap(({ step, outcome }) =>
-      outcome !== 'not-begun' && RESTARTS.has(step.action) && step.host !== null && step.service !== null
+      outcome !== 'not-begun' && RESTART_ACTIONS.has(step.action) && step.host !== null && step.service !== null
         ? [[nodeKey(step.host, step.service), step.reason] as const]
         : [],
     ),
   );
 
-export async function collectLogs(options: RunOptions, machines: Machines): Promise<LogText[]> {
+export async function collectLogs(options: RunOptions, machines: ClusterMachines): Promise<FetchedLog[]> {
   const { service } = options.request;
   const chosen = requestedHosts(options).filter(({ maintenance }) => !maintenance);
-  const answers = await probe(
+  const answers = await probeMachines(
     options,
     machines,
     new Map(chosen.map(host => [host.address, logQuestions(host, service)])),
@@ -66,30 +66,30 @@ export async function collectLogs(options: RunOptions, machines: Machines): Prom
  */
 export async function preflight(
   options: RunOptions,
-  machines: Machines,
+  machines: ClusterMachines,
   world: World,
   { waves }: Plan,
 ): Promise<{ readonly problems: readonly Problem[]; readonly notes: readonly string[] }> {
   const { cluster } = options.desired;
-  const wanted = gateQuestions(cluster, world, waves);
+  const wanted = preflightQuestions(cluster, world, waves);
   if (wanted.size === 0) return { problems: [], notes: [] };
   const asked = cluster.hosts.filter(({ address }) => wanted.has(address));
   // Open the sessions at the same time: that changes nothing on the machines and saves a round trip later.
   const [answers] = await Promise.all([
-    probe(options, machines, wanted),
-    ...asked.map(host => orNull(machines.open(host))),
+    probeMachines(options, machines, wanted),
+    ...asked.map(host => nullOnDeployError(machines.open(host))),
   ]);
-  const { problems, warnings: notes } = dangers(options.desired, world, answers);
+  const { problems, warnings: notes } = evaluatePreflight(options.desired, world, answers);
   return { problems, notes };
 }
 
 /** Leaves out machines that do not answer, because the report already names those that were not reached. */
-async function probe(
+async function probeMachines(
   { desired, secrets }: RunOptions,
-  machines: Machines,
-  wanted: ReadonlyMap<string, readonly Question[]>,
+  machines: ClusterMachines,
+  wanted: ReadonlyMap<string, readonly ProbeQuestion[]>,
 ): Promise<Map<string, ProbeAnswer>> {
-  const asked = desired.cluster.hosts.flatMap((host): [CompiledHost, readonly Question[]][] => {
+  const asked = desired.cluster.hosts.flatMap((host): [CompiledHost, readonly ProbeQuestion[]][] => {
     const all = wanted.get(host.address) ?? [];
     return all.length === 0 ? [] : [[host, all]];
   });
@@ -97,8 +97,8 @@ async function probe(
     const { stdout } = await machines.connections.exec(host, probeCommand(all));
     const answer = parseProbe(all, stdout);
     // Redact whole lines: half a secret would not be recognised later.
-    const logs = answer.logs.map(({ name, text }) => ({ name, text: redact(text, secrets) }));
+    const logs = answer.logs.map(({ name, text }) => ({ name, text: redactText(text, secrets) }));
     return [[host.address, { ...answer, logs }] as const];
   };
-  return new Map((await Promise.all(asked.map(one => orNull(ask(one))))).flatMap(answer => answer ?? []));
+  return new Map((await Promise.all(asked.map(one => nullOnDeployError(ask(one))))).flatMap(answer => answer ?? []));
 }

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { plural } from '#compiler/diagnostics/counted.ts';
 import type { Problem } from '../error.ts';
 import type { RunningJobs } from '../starrocks/running-jobs.ts';
-import { down, drainedEmpty, holders, members, type View } from '../world/situation.ts';
+import { allBackends, allFrontends, type ClusterView, holdsNoTablets, isNodeDown } from '../world/situation.ts';
 import { type Step, stoppedNodes } from '../world/step.ts';
 import type { RunPolicy } from './contract.ts';
 
@@ -27,14 +27,14 @@ export class JobWaits {
   }
 
   /** Returns true if it has waited, because the cluster may have changed; a problem if the steps may not begin. */
-  readonly before = async (steps: readonly Step[], v: View): Promise<boolean | Problem> => {
+  readonly before = async (steps: readonly Step[], v: ClusterView): Promise<boolean | Problem> => {
     const { ask, onProgress, signal, limitMs, mayInterrupt, pollMs = 2000 } = this.#options;
     const leader = v.rows?.leader ?? null;
-    if (leader === null || !setsBack(steps, v)) return false;
+    if (leader === null || !disturbsJobs(steps, v)) return false;
     let jobs = await ask(leader);
     if (jobs.size === 0) return false;
     if (this.#leftMs <= 0) {
-      if (!mayInterrupt) return stillRunning(jobs, limitMs / 1000);
+      if (!mayInterrupt) return jobsRunningProblem(jobs, limitMs / 1000);
       this.#disturbed = jobs;
       return false;
     }
@@ -57,7 +57,7 @@ export class JobWaits {
   }
 }
 
-const stillRunning = (jobs: RunningJobs, seconds: number): Problem => ({
+const jobsRunningProblem = (jobs: RunningJobs, seconds: number): Problem => ({
   code: 'E_JOBS_RUNNING',
   host: null,
   step: 'wait',
@@ -68,9 +68,9 @@ const stillRunning = (jobs: RunningJobs, seconds: number): Problem => ({
 const listed = (jobs: RunningJobs): string => [...jobs].map(([kind, count]) => plural(count, kind)).join(', ');
 
 /** Whether the steps stop a BE, which runs these jobs, or the leader, which directs them. */
-function setsBack(steps: readonly Step[], v: View): boolean {
+function disturbsJobs(steps: readonly Step[], v: ClusterView): boolean {
   const stops = stoppedNodes(steps.flatMap(step => step.operations));
-  const backends = holders(v).filter(node => !drainedEmpty(node));
-  const leaders = members(v).filter(node => node.host.address === v.rows?.leader);
-  return [...backends, ...leaders].some(node => stops.has(node.key) && node.row !== null && !down(node));
+  const backends = allBackends(v).filter(node => !holdsNoTablets(node));
+  const leaders = allFrontends(v).filter(node => node.host.address === v.rows?.leader);
+  return [...backends, ...leaders].some(node => stops.has(node.key) && node.row !== null && !isNodeDown(node));
 }

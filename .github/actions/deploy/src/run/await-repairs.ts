@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { plural } from '#compiler/diagnostics/counted.ts';
-import { takersOf } from '../world/after-heartbeats.ts';
-import { computing, firstMemory, type View, view } from '../world/situation.ts';
+import { countTabletTargets } from '../world/after-heartbeats.ts';
+import { buildView, type ClusterView, initialRunMemory, isComputeNode } from '../world/situation.ts';
 import { type Step, stoppedNodes } from '../world/step.ts';
 import type { World } from '../world/world.ts';
 import type { RunPolicy } from './contract.ts';
 
-interface Options extends Pick<RunPolicy, 'onProgress' | 'signal' | 'tablets'> {
+interface RepairWaitOptions extends Pick<RunPolicy, 'onProgress' | 'signal' | 'tablets'> {
   readonly steps: readonly Step[];
   readonly observe: (before: World) => Promise<World>;
   /** If StarRocks repairs no tablet for this long, the remaining ones count as permanently unhealthy. */
@@ -19,10 +19,10 @@ interface Options extends Pick<RunPolicy, 'onProgress' | 'signal' | 'tablets'> {
  * run would otherwise treat the tablets that still lack a replica as permanently unhealthy.
  * @returns the world after the wait
  */
-export async function awaitRepairs(v: View, options: Options): Promise<World> {
+export async function waitForTabletRepairs(v: ClusterView, options: RepairWaitOptions): Promise<World> {
   const { steps, observe, onProgress, signal, tablets, patienceMs = 60_000, pollMs = 2000 } = options;
   const stops = stoppedNodes(steps.flatMap(step => step.operations));
-  if (!v.backends.some(node => stops.has(node.key) && !computing(node))) return v.world;
+  if (!v.backends.some(node => stops.has(node.key) && !isComputeNode(node))) return v.world;
   let { world } = v;
   let left = repairable(v);
   // Loads make tablets unhealthy for a moment, so the number goes up and down.
@@ -36,7 +36,7 @@ export async function awaitRepairs(v: View, options: Options): Promise<World> {
     });
     await sleep(pollMs);
     world = await observe(world);
-    left = repairable(view({ ...v, world, memory: firstMemory(world) }));
+    left = repairable(buildView({ ...v, world, memory: initialRunMemory(world) }));
     if (left < fewest) since = performance.now();
     fewest = Math.min(fewest, left);
   }
@@ -44,10 +44,10 @@ export async function awaitRepairs(v: View, options: Options): Promise<World> {
 }
 
 /** Number of unhealthy tablets that StarRocks can repair now. */
-function repairable({ desired, memory, rows, frontends }: View): number {
+function repairable({ desired, memory, rows, frontends }: ClusterView): number {
   // Repair is off during a release change, and the number from before the change is saved on the FE machines.
   const isHeld = frontends.some(node => node.machine?.fe.state.unhealthy !== undefined);
   const isShort =
-    takersOf(rows?.backends ?? []) < desired.default_replication_num || (memory.dead_before?.size ?? 0) > 0;
+    countTabletTargets(rows?.backends ?? []) < desired.default_replication_num || (memory.dead_before?.size ?? 0) > 0;
   return isHeld || isShort ? 0 : (memory.unhealthy_before ?? 0);
 }

@@ -1,38 +1,45 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { deadline } from '../deadline.ts';
+import { withDeadline } from '../deadline.ts';
 import { DeployError } from '../error.ts';
-import { removedHosts } from '../repository/removed-hosts.ts';
+import { findRemovedHosts } from '../repository/removed-hosts.ts';
 import { execOnce } from '../ssh/reach.ts';
-import { machinesOf, type World } from '../world/world.ts';
+import { reachedMachines, type World } from '../world/world.ts';
 import type { RunOptions } from './run-state.ts';
 
 /** A phrase in a run's record about a removed machine that the run could not reach. observe.sh searches for it. */
-export const UNSEEN = 'leaves the cluster unseen';
+export const LEFT_UNSEEN_PHRASE = 'leaves the cluster unseen';
 
 /** Most of these machines are gone for good, so a run waits only briefly for them. */
 const LIMIT_MS = 4000;
-const LIST = "docker ps -a --no-trunc --format '{{json .}}'";
+const LIST_CONTAINERS = "docker ps -a --no-trunc --format '{{json .}}'";
 
 /**
  * Finds machines that were removed from the cluster while unreachable, and whose containers run again now that they are
  * back on. Neither StarRocks nor cluster.yaml knows them any more.
  */
-export async function cameBack(options: RunOptions, { hosts }: World): Promise<CompiledHost[]> {
-  const unseen = new Set([...machinesOf(hosts).values()].flatMap(({ left_unseen = [] }) => left_unseen));
+export async function findReturnedHosts(options: RunOptions, { hosts }: World): Promise<CompiledHost[]> {
+  const unseen = new Set([...reachedMachines(hosts).values()].flatMap(({ left_unseen = [] }) => left_unseen));
   if (unseen.size === 0) return [];
-  const removed = await removedHosts(options.generated, options.desired.cluster);
+  const removed = await findRemovedHosts(options.generated, options.desired.cluster);
   const found = await Promise.all(
     removed
       .filter(({ address }) => unseen.has(address))
       .map(async host =>
-        (await deadline(runs(host, options), { ms: LIMIT_MS, late }).catch(() => false)) ? [host] : [],
+        (await withDeadline(hasRunningContainers(host, options), { ms: LIMIT_MS, late: timeoutError }).catch(
+          () => false,
+        ))
+          ? [host]
+          : [],
       ),
   );
   return found.flat();
 }
 
-async function runs({ address, ssh }: CompiledHost, { desired, connection }: RunOptions): Promise<boolean> {
-  const { stdout } = await execOnce({ ...ssh, address }, `${ssh.sudo ? 'sudo -n ' : ''}${LIST}`, {
+async function hasRunningContainers(
+  { address, ssh }: CompiledHost,
+  { desired, connection }: RunOptions,
+): Promise<boolean> {
+  const { stdout } = await execOnce({ ...ssh, address }, `${ssh.sudo ? 'sudo -n ' : ''}${LIST_CONTAINERS}`, {
     ...connection,
     limitSeconds: LIMIT_MS / 1000,
     timeoutMs: LIMIT_MS,
@@ -42,4 +49,5 @@ async function runs({ address, ssh }: CompiledHost, { desired, connection }: Run
   return stdout.split('\n').some(line => line.includes(label) && /"State":"(running|restarting)"/.test(line));
 }
 
-const late = (): DeployError => new DeployError({ code: 'E_SSH_TIMEOUT', message: 'It does not answer.', hint: '' });
+const timeoutError = (): DeployError =>
+  new DeployError({ code: 'E_SSH_TIMEOUT', message: 'It does not answer.', hint: '' });

@@ -2,29 +2,29 @@ import { DeployError, type Problem } from '../error.ts';
 import type { Env } from '../github/client.ts';
 import { auditRecord } from '../report/audit-record.ts';
 import type { HostReport, RunReport } from '../report/run-report.ts';
-import { readDesired } from '../repository/desired.ts';
+import { readDesiredState } from '../repository/desired.ts';
 import { secretValue } from '../repository/secret-value.ts';
 import { redactData } from '../safe-text/redact.ts';
-import { type Ask, type FeOptions, observeCluster, sqlAccessTo } from '../starrocks/cluster-state.ts';
-import { AGAIN, type Patience, patiently } from '../starrocks/patience.ts';
+import { type FeQueryOptions, type MachineRoute, observeCluster, sqlAccessTo } from '../starrocks/cluster-state.ts';
+import { RETRY_AGAIN, type RetryPolicy, withRetries } from '../starrocks/patience.ts';
 import { findPassword, type PasswordChange, passwordWeakness, replacePassword } from '../starrocks/replace-password.ts';
-import { ROOT } from '../world/place.ts';
+import { ROOT_USER } from '../world/place.ts';
 import type { ClusterRows } from '../world/world.ts';
-import { checkNoChoice } from './chosen-hosts.ts';
+import { rejectHostSelection } from './chosen-hosts.ts';
 import type { OnProgress } from './contract.ts';
-import { firstWorld, type Machines, machinesAt } from './fleet.ts';
-import { carriedOut, leave } from './frame.ts';
-import { writeRecord } from './keep-record.ts';
+import { type ClusterMachines, clusterMachinesAt, initialWorld } from './fleet.ts';
+import { closeMachines, runWithGracePeriod } from './frame.ts';
+import { writeAuditRecord } from './keep-record.ts';
 import { lockHosts } from './lock.ts';
-import { runReport } from './make-report.ts';
-import { type NewPassword, newVariableOf, readNewPassword, unusable } from './new-password.ts';
-import { OwnSteps } from './own-steps.ts';
-import { newState, type RunOptions } from './run-state.ts';
-import { prepare, type RunInput } from './start.ts';
+import { buildRunReport } from './make-report.ts';
+import { type NewPassword, newPasswordError, newPasswordVariable, readNewPassword } from './new-password.ts';
+import { TaskSteps } from './own-steps.ts';
+import { newRunState, type RunOptions } from './run-state.ts';
+import { prepareRun, type RunInput } from './start.ts';
 import { unreachedProblems } from './unreached-problems.ts';
 
 /** A user's old and new password, with the environment variables that hold them. */
-export interface Change extends PasswordChange {
+export interface PasswordChangeRequest extends PasswordChange {
   readonly user: string;
   readonly oldVariable: string;
   readonly newVariable: string;
@@ -42,22 +42,22 @@ export async function changePassword(
   onProgress: OnProgress,
   signal: AbortSignal,
 ): Promise<RunReport> {
-  const { cluster } = await readDesired(input.generated);
-  const { user = ROOT, password_env: oldVariable } = cluster;
-  if (oldVariable === null) throw undeclared();
-  checkNoChoice(input, 'The password is the same on all hosts, so it cannot be changed on some of them.');
-  const newVariable = variable ?? newVariableOf(oldVariable);
+  const { cluster } = await readDesiredState(input.generated);
+  const { user = ROOT_USER, password_env: oldVariable } = cluster;
+  if (oldVariable === null) throw undeclaredPasswordError();
+  rejectHostSelection(input, 'The password is the same on all hosts, so it cannot be changed on some of them.');
+  const newVariable = variable ?? newPasswordVariable(oldVariable);
   const wanted = readNewPassword(value ?? env[newVariable], newVariable);
   // The user may have no password yet.
   const isGiven = secretValue(input.password ?? env[oldVariable]) !== '';
-  const options = await prepare({ ...input, password: isGiven ? input.password : '' }, env, onProgress, signal);
+  const options = await prepareRun({ ...input, password: isGiven ? input.password : '' }, env, onProgress, signal);
   const secrets = [...options.secrets, wanted];
-  return runChange({ ...options, secrets }, { user, old: options.password, wanted, oldVariable, newVariable });
+  return runPasswordChange({ ...options, secrets }, { user, old: options.password, wanted, oldVariable, newVariable });
 }
 
 interface Progress {
   /** Empty if there is nothing to do. */
-  readonly steps: OwnSteps;
+  readonly steps: TaskSteps;
   hosts: readonly HostReport[];
   readonly problems: Problem[];
   readonly notes: string[];
@@ -65,26 +65,30 @@ interface Progress {
 
 interface Run {
   readonly options: RunOptions;
-  readonly change: Change;
-  readonly machines: Machines;
+  readonly change: PasswordChangeRequest;
+  readonly machines: ClusterMachines;
   /** How to log in to an FE, with the old password. */
-  readonly login: FeOptions;
+  readonly login: FeQueryOptions;
   readonly progress: Progress;
   /** How long an FE that lags may take to learn the new password. */
-  readonly replay: Patience;
+  readonly replay: RetryPolicy;
 }
 
 /** A follower replays the leader's journal, usually within a second. */
-const REPLAY: Patience = { limitMs: 30_000, pauseMs: 500 };
+const REPLAY: RetryPolicy = { limitMs: 30_000, pauseMs: 500 };
 
 /** Changes the password and returns the report. Problems go into the report; only bugs in this program are thrown. */
-export async function runChange(options: RunOptions, change: Change, replay = REPLAY): Promise<RunReport> {
+export async function runPasswordChange(
+  options: RunOptions,
+  change: PasswordChangeRequest,
+  replay = REPLAY,
+): Promise<RunReport> {
   const { desired, signal, secrets, provenance } = options;
   const started = new Date();
   // Only FEs know passwords.
   const frontends = desired.cluster.hosts.filter(({ fe }) => fe !== null);
-  const machines = machinesAt(frontends, { ...options, password: change.old });
-  const progress: Progress = { steps: new OwnSteps(), hosts: [], problems: [], notes: [] };
+  const machines = clusterMachinesAt(frontends, { ...options, password: change.old });
+  const progress: Progress = { steps: new TaskSteps(), hosts: [], problems: [], notes: [] };
   const { timeouts, fe_ports } = desired.cluster;
   const login = {
     user: change.user,
@@ -94,14 +98,14 @@ export async function runChange(options: RunOptions, change: Change, replay = RE
   };
   const run: Run = { options, change, machines, login, progress, replay };
   try {
-    await carriedOut(signal, carryOut(run), cutShort, problem => progress.problems.push(problem));
+    await runWithGracePeriod(signal, carryOut(run), cutShort, problem => progress.problems.push(problem));
     const report = redactData(reportOf(run, started), secrets);
     if (!progress.steps.hasBegun) return report;
     const record = auditRecord(report, provenance.repository, null);
-    const lost = await writeRecord(machines, machines.locked, record, signal);
+    const lost = await writeAuditRecord(machines, machines.locked, record, signal);
     return { ...report, dangers: [...report.dangers, ...lost], record };
   } finally {
-    await leave(machines, signal);
+    await closeMachines(machines, signal);
   }
 }
 
@@ -113,12 +117,12 @@ async function carryOut(run: Run): Promise<void> {
   const fes = machines.live.frontends();
   const leader = await findLeader(fes, run);
   if (leader.password !== change.wanted) {
-    await checkRule(leader, run);
+    await checkPasswordPolicy(leader, run);
     const step = planned(leader, change);
     progress.steps.plan([step]);
     if (options.dryRun) return;
     // A deploy that ran at the same time would lose its login.
-    await lockHosts(options, machines, firstWorld(hosts, leader.rows), []);
+    await lockHosts(options, machines, initialWorld(hosts, leader.rows), []);
     if (options.signal.aborted) throw new DeployError(cutShort);
     doing(step.title);
     await progress.steps.next(() => replacePassword(sqlAccessTo(leader.ask, login), change).then(() => null));
@@ -126,7 +130,7 @@ async function carryOut(run: Run): Promise<void> {
   doing('logging in at every FE');
   progress.hosts = await loginEverywhere(fes, run, leader.rows);
   for (const { address, outcome, why } of progress.hosts) {
-    if (outcome === 'failed') progress.problems.push(lagging(address, run));
+    if (outcome === 'failed') progress.problems.push(laggingFeProblem(address, run));
     if (outcome === 'not-reached' || outcome === 'maintenance') progress.notes.push(notAsked(address, why));
   }
   doing(null);
@@ -135,12 +139,12 @@ async function carryOut(run: Run): Promise<void> {
 interface Leader {
   readonly rows: ClusterRows;
   /** The leader; or, if its machine was not reached, another FE, which forwards statements to the leader. */
-  readonly ask: Ask;
+  readonly ask: MachineRoute;
   readonly password: string | null;
 }
 
 /** @throws DeployError E_PASSWORD_WRONG, E_NO_LEADER, or the reason why no machine was reached */
-async function findLeader(fes: readonly Ask[], { machines, change, login }: Run): Promise<Leader> {
+async function findLeader(fes: readonly MachineRoute[], { machines, change, login }: Run): Promise<Leader> {
   const seen = await Promise.all(
     fes.map(async ask => ({ ask, has: await findPassword(ask, login, [change.old, change.wanted]) })),
   );
@@ -151,7 +155,7 @@ async function findLeader(fes: readonly Ask[], { machines, change, login }: Run)
     const rows = has.known ? await observeCluster([ask], { ...login, password: has.value }) : has;
     if (rows.known && has.known) {
       const { leader } = rows.value;
-      if (leader !== null && strange.includes(leader)) throw wrong(change);
+      if (leader !== null && strange.includes(leader)) throw wrongPasswordError(change);
       const found = seen.find(one => one.ask.address === leader);
       if (found === undefined || found.has === 'another' || !found.has.known)
         return { rows: rows.value, ask, password: has.value };
@@ -159,23 +163,23 @@ async function findLeader(fes: readonly Ask[], { machines, change, login }: Run)
     }
     if (!rows.known) reasons.push(`${ask.address}: ${rows.reason}`);
   }
-  if (strange.length > 0) throw wrong(change);
+  if (strange.length > 0) throw wrongPasswordError(change);
   const [first, ...others] = unreachedProblems(machines.unreached, null);
-  if (seen.length > 0 || first === undefined) throw leaderless(change.user, reasons);
+  if (seen.length > 0 || first === undefined) throw noLeaderError(change.user, reasons);
   throw new DeployError({ ...first, step: 'password', detail: others.map(({ message }) => message) });
 }
 
 /** @throws DeployError E_NEW_PASSWORD */
-async function checkRule({ ask, password }: Leader, { change, login }: Run): Promise<void> {
+async function checkPasswordPolicy({ ask, password }: Leader, { change, login }: Run): Promise<void> {
   const lack = await passwordWeakness(ask, { ...login, password }, change.wanted);
   if (lack === null) return;
-  throw unusable(
+  throw newPasswordError(
     `the one in ${change.newVariable} ${lack}`,
     'fe.conf says enable_validate_password: give another one.',
   );
 }
 
-const planned = ({ password }: Leader, { user, newVariable }: Change) => ({
+const planned = ({ password }: Leader, { user, newVariable }: PasswordChangeRequest) => ({
   title: `set ${user}'s password`,
   reason: `${user} ${password === null ? 'has none yet, and gets' : 'gets'} the one in ${newVariable}`,
 });
@@ -184,7 +188,11 @@ const planned = ({ password }: Leader, { user, newVariable }: Change) => ({
  * Logs in at every registered FE with a new connection.
  * @returns the outcome for each
  */
-async function loginEverywhere(fes: readonly Ask[], run: Run, { frontends }: ClusterRows): Promise<HostReport[]> {
+async function loginEverywhere(
+  fes: readonly MachineRoute[],
+  run: Run,
+  { frontends }: ClusterRows,
+): Promise<HostReport[]> {
   const registered = frontends.map(({ host }) => host);
   const declared = run.options.desired.cluster.hosts.map(({ address }) => address);
   return Promise.all(
@@ -198,8 +206,8 @@ async function loginEverywhere(fes: readonly Ask[], run: Run, { frontends }: Clu
 
 type LoginResult = Pick<HostReport, 'outcome' | 'why'>;
 
-function loginAt(ask: Ask, { change, login, progress, replay }: Run): Promise<LoginResult> {
-  return patiently<LoginResult>(replay, async isLate => {
+function loginAt(ask: MachineRoute, { change, login, progress, replay }: Run): Promise<LoginResult> {
+  return withRetries<LoginResult>(replay, async isLate => {
     const has = await findPassword(ask, login, [change.wanted, change.old]);
     if (has !== 'another' && !has.known) return { outcome: 'not-reached', why: has.reason };
     if (has !== 'another' && has.value === change.wanted)
@@ -207,7 +215,7 @@ function loginAt(ask: Ask, { change, login, progress, replay }: Run): Promise<Lo
         outcome: progress.steps.hasBegun ? 'applied' : 'unchanged',
         why: `${change.user} logs in with the new password`,
       };
-    return isLate() ? { outcome: 'failed', why: `${change.user} does not log in with the new password` } : AGAIN;
+    return isLate() ? { outcome: 'failed', why: `${change.user} does not log in with the new password` } : RETRY_AGAIN;
   });
 }
 
@@ -222,7 +230,7 @@ function notReached(address: string, { options, machines }: Run): LoginResult {
 function reportOf({ options, machines, change, progress }: Run, started: Date): RunReport {
   const { steps, hosts, problems, notes } = progress;
   const outcome = steps.outcome(problems, 'converged');
-  const report = runReport(options, machines, { ...newState(), started, problems, notes });
+  const report = buildRunReport(options, machines, { ...newRunState(), started, problems, notes });
   return {
     ...report,
     ...{ outcome, steps: steps.all },
@@ -233,39 +241,39 @@ function reportOf({ options, machines, change, progress }: Run, started: Date): 
 }
 
 /** The secret that the workflows read, whichever variable cluster.yaml names. */
-const ON_GITHUB = 'STARROCKS_PASSWORD';
+const GITHUB_SECRET_NAME = 'STARROCKS_PASSWORD';
 
-function todo({ old, wanted, oldVariable, newVariable }: Change): string {
+function todo({ old, wanted, oldVariable, newVariable }: PasswordChangeRequest): string {
   if (old === wanted) return `${oldVariable} holds it too, so nothing is left to do.`;
-  const secret = oldVariable === ON_GITHUB ? 'the secret' : `the secret ${ON_GITHUB}`;
+  const secret = oldVariable === GITHUB_SECRET_NAME ? 'the secret' : `the secret ${GITHUB_SECRET_NAME}`;
   return `Now put it into ${oldVariable}, in your shell and in ${secret} on GitHub: until then, every deploy fails with E_PASSWORD_WRONG. Then delete ${newVariable}.`;
 }
 
-const undeclared = () =>
+const undeclaredPasswordError = () =>
   new DeployError({
     code: 'E_PASSWORD_MISSING',
     message: 'cluster.yaml does not say that root has a password.',
     hint: 'Write `password: true` under `starrocks`, and compile. A deploy then gives root the password in STARROCKS_PASSWORD, if it has none.',
   });
 
-const wrong = ({ user, old, oldVariable, newVariable }: Change) =>
+const wrongPasswordError = ({ user, old, oldVariable, newVariable }: PasswordChangeRequest) =>
   new DeployError({
     code: 'E_PASSWORD_WRONG',
     message:
       old === null
         ? `The StarRocks user ${user} has a password, but ${oldVariable} is empty, and the one in ${newVariable} is wrong.`
         : `The StarRocks user ${user} has neither the password in ${oldVariable} nor the one in ${newVariable}.`,
-    hint: `Put the password that ${user} has now into ${oldVariable}, and run this again.${user === ROOT ? '' : ' If the user does not exist yet, deploy first.'}`,
+    hint: `Put the password that ${user} has now into ${oldVariable}, and run this again.${user === ROOT_USER ? '' : ' If the user does not exist yet, deploy first.'}`,
   });
 
-const leaderless = (user: string, reasons: readonly string[]) =>
+const noLeaderError = (user: string, reasons: readonly string[]) =>
   new DeployError({
     code: 'E_NO_LEADER',
     message: `The password of ${user} was not changed, because no FE returned the leader's rows (${reasons.join('; ')}).`,
     hint: 'Start the FEs that are down. `npm run repair -- diagnose` says why they are.',
   });
 
-const lagging = (address: string, { change, replay }: Run): Problem => ({
+const laggingFeProblem = (address: string, { change, replay }: Run): Problem => ({
   ...{ code: 'E_PASSWORD_WRONG', host: address, step: 'verify' },
   message: `The leader has the new password of ${change.user}, but this FE did not take it within ${replay.limitMs / 1000} s.`,
   hint: `It lags behind the leader: \`npm run repair -- diagnose\` says why. ${todo(change)}`,

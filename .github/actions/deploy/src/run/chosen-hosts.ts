@@ -1,12 +1,12 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../error.ts';
-import { choosesHost } from '../world/situation.ts';
+import { selectsHost } from '../world/situation.ts';
 import type { RunOptions } from './run-state.ts';
 
 /** @param wanted addresses, or [] for all. @throws DeployError E_UNKNOWN_HOST */
 export function chosenHosts({ hosts }: Pick<ClusterJson, 'hosts'>, wanted: readonly string[]): readonly CompiledHost[] {
   const addresses = hosts.map(({ address }) => address);
-  checkAddresses(addresses, wanted, 'in cluster.yaml');
+  checkAddressesKnown(addresses, wanted, 'in cluster.yaml');
   return wanted.length === 0 ? hosts : hosts.filter(({ address }) => wanted.includes(address));
 }
 
@@ -15,14 +15,14 @@ export const requestedHosts = ({
   desired,
   request,
 }: Pick<RunOptions, 'desired' | 'request'>): readonly CompiledHost[] =>
-  desired.cluster.hosts.filter(({ address }) => choosesHost(request, address));
+  desired.cluster.hosts.filter(({ address }) => selectsHost(request, address));
 
 /**
  * Throws if hosts or a service were selected for a run that always covers the whole cluster.
  * @param why a sentence that says why the run is for the whole cluster
  * @throws DeployError E_INPUT
  */
-export function checkNoChoice(
+export function rejectHostSelection(
   { hosts, service }: { readonly hosts: readonly string[]; readonly service: string },
   why: string,
 ): void {
@@ -31,7 +31,7 @@ export function checkNoChoice(
 }
 
 /** @param where such as `in cluster.yaml`. @throws DeployError E_UNKNOWN_HOST */
-export function checkAddresses(known: readonly string[], wanted: readonly string[], where: string): void {
+export function checkAddressesKnown(known: readonly string[], wanted: readonly string[], where: string): void {
   const unknown = wanted.filter(address => !known.includes(address));
   if (unknown.length === 0) return;
   throw new DeployError({

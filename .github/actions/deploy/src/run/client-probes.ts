@@ -1,31 +1,31 @@
-import type { Ask } from '../starrocks/cluster-state.ts';
-import type { Gate } from '../starrocks/live-cluster.ts';
-import { aboutPassword, login } from '../starrocks/login.ts';
-import {
-  ANSWERED_BY_ANY,
-  ANSWERED_BY_BACKEND,
-  ANSWERED_BY_LEADER,
-  FORWARD_TO_LEADER,
-} from '../starrocks/probe-statements.ts';
+import type { MachineRoute } from '../starrocks/cluster-state.ts';
+import type { ClientEndpoint } from '../starrocks/live-cluster.ts';
+import { isPasswordError, logInToFe } from '../starrocks/login.ts';
+import { BACKEND_PROBE_SQL, FE_PROBE_SQL, FORWARD_TO_LEADER, LEADER_PROBE_SQL } from '../starrocks/probe-statements.ts';
 import { errorHeadline } from '../starrocks/sql-failure.ts';
 import { SqlSession } from '../starrocks/sql-session.ts';
-import { type Interruption, InterruptionMeter, type Kind, type StatementKind } from '../verify/interruption.ts';
-import { type Operation, stoppedBy } from '../world/operation.ts';
+import {
+  type ClientInterruption,
+  InterruptionMeter,
+  type ProbeKind,
+  type ProbeStatementKind,
+} from '../verify/interruption.ts';
+import { type Operation, serviceStoppedBy } from '../world/operation.ts';
 import { isTool } from '../world/place.ts';
-import { type ClientAccess, ClientSession, STATEMENT_EACH_MS } from './client-session.ts';
+import { type ClientAccess, ClientSession, STATEMENT_INTERVAL_MS } from './client-session.ts';
 import type { Fleet } from './contract.ts';
 
 interface ProbesOptions extends ClientAccess {
   /** Address of the FE that leads now. */
   readonly leader: string;
   /** A new client tries them in this order. */
-  readonly proxies: readonly Gate[];
+  readonly proxies: readonly ClientEndpoint[];
 }
 
 /**
  * The interval at which each FE gets each probe. With many FEs it grows, so that probes stay `LEAST_PAUSE_MS` apart.
  */
-const EACH_MS = 250;
+const PROBE_INTERVAL_MS = 250;
 const LEAST_PAUSE_MS = 10;
 const ANSWER_MS = 3000;
 /** How often a new client connects through a proxy. FEs log each one. */
@@ -43,7 +43,7 @@ export class ClientProbes {
   #meter: InterruptionMeter | null = null;
   readonly #options: ProbesOptions;
   #timers: readonly NodeJS.Timeout[] = [];
-  #result: Interruption | null = null;
+  #result: ClientInterruption | null = null;
 
   constructor(options: ProbesOptions) {
     this.#leader = options.leader;
@@ -63,7 +63,7 @@ export class ClientProbes {
       observe: async (before, what) => {
         const world = await fleet.observe(before, what);
         const leader = world.cluster.known ? world.cluster.value.leader : null;
-        if (leader !== null) this.#meter?.leads(leader, performance.now());
+        if (leader !== null) this.#meter?.recordLeader(leader, performance.now());
         return world;
       },
       run: (operation, then, told) => this.#during(operation, () => fleet.run(operation, then, told)),
@@ -79,15 +79,15 @@ export class ClientProbes {
    * Sends a client's statement once, and counts it if the probes have started.
    * @returns why it failed; null if it succeeded
    */
-  async measure(kind: StatementKind, send: () => Promise<unknown>): Promise<string | null> {
-    const ends = this.#meter?.sends(kind, performance.now());
+  async measure(kind: ProbeStatementKind, send: () => Promise<unknown>): Promise<string | null> {
+    const ends = this.#meter?.beginStatement(kind, performance.now());
     const error = await send().then(() => null, errorHeadline);
     ends?.(error, performance.now());
     return error;
   }
 
   /** Ends the probes. @returns what they have found; null if this run stopped and started no node */
-  end(): Interruption | null {
+  end(): ClientInterruption | null {
     for (const timer of this.#timers) clearInterval(timer);
     this.#result ??= this.#meter?.result(performance.now()) ?? null;
     for (const client of this.#clients) client.close();
@@ -96,15 +96,15 @@ export class ClientProbes {
   }
 
   async #during(operation: Operation, work: () => Promise<void>): Promise<void> {
-    const stopped = stoppedBy(operation);
+    const stopped = serviceStoppedBy(operation);
     if (stopped === null || isTool(stopped.service)) return work();
     const meter = this.#begun();
     if (stopped.service !== 'starrocks-fe') return work();
-    meter.stops(stopped.host);
+    meter.beginStop(stopped.host);
     try {
       await work();
     } finally {
-      meter.hasStopped(stopped.host);
+      meter.endStop(stopped.host);
     }
   }
 
@@ -113,7 +113,7 @@ export class ClientProbes {
     const meter = new InterruptionMeter(performance.now(), this.#leader);
     this.#meter = meter;
     let turn = 0;
-    const pause = Math.max(LEAST_PAUSE_MS, EACH_MS / this.#clients.length);
+    const pause = Math.max(LEAST_PAUSE_MS, PROBE_INTERVAL_MS / this.#clients.length);
     const ask = setInterval(() => {
       meter.tick(performance.now());
       const client = this.#clients[turn++ % this.#clients.length];
@@ -121,13 +121,13 @@ export class ClientProbes {
     }, pause).unref();
     const { proxies } = this.#options;
     const connect = proxies.length === 0 ? [] : [setInterval(() => void this.#connect(meter), CONNECT_MS).unref()];
-    this.#timers = [ask, setInterval(() => this.#read(), STATEMENT_EACH_MS).unref(), ...connect];
+    this.#timers = [ask, setInterval(() => this.#read(), STATEMENT_INTERVAL_MS).unref(), ...connect];
     this.#read();
     return meter;
   }
 
   #read(): void {
-    const read = () => this.#reader.ask(sql => sql.query(ANSWERED_BY_BACKEND));
+    const read = () => this.#reader.ask(sql => sql.query(BACKEND_PROBE_SQL));
     this.#reading ??= this.measure('be_reads', read).finally(() => {
       this.#reading = null;
     });
@@ -155,15 +155,15 @@ export class ClientProbes {
 async function isServed({ proxies, user, password }: ProbesOptions): Promise<boolean> {
   for (const { connect } of proxies) {
     try {
-      const { sql } = await login({ connect, user, password, timeoutMs: ANSWER_MS });
+      const { sql } = await logInToFe({ connect, user, password, timeoutMs: ANSWER_MS });
       try {
-        await sql.query(ANSWERED_BY_ANY);
+        await sql.query(FE_PROBE_SQL);
         return true;
       } finally {
         sql.close();
       }
     } catch (error) {
-      if (aboutPassword(error)) return true;
+      if (isPasswordError(error)) return true;
     }
   }
   return false;
@@ -171,17 +171,17 @@ async function isServed({ proxies, user, password }: ProbesOptions): Promise<boo
 
 /** Repeats one question to one FE over the same connection, and logs in again after a failure. */
 class ProbeClient {
-  readonly kind: Kind;
+  readonly kind: ProbeKind;
   readonly fe: string;
   readonly #session: SqlSession;
   isBusy = false;
 
-  constructor(kind: Kind, { address, forward }: Ask, { query_port, user, password }: ProbesOptions) {
+  constructor(kind: ProbeKind, { address, forward }: MachineRoute, { query_port, user, password }: ProbesOptions) {
     this.kind = kind;
     this.fe = address;
     const access = { connect: () => forward(address, query_port), user, password, timeoutMs: ANSWER_MS };
     this.#session = new SqlSession({
-      logIn: async () => (await login(access)).sql,
+      logIn: async () => (await logInToFe(access)).sql,
       settings: kind === 'write' ? [FORWARD_TO_LEADER] : [],
       disconnectsAfter: () => true,
     });
@@ -194,11 +194,11 @@ class ProbeClient {
   async ask(): Promise<boolean> {
     this.isBusy = true;
     try {
-      await this.#session.once(sql => sql.query(this.kind === 'read' ? ANSWERED_BY_ANY : ANSWERED_BY_LEADER));
+      await this.#session.once(sql => sql.query(this.kind === 'read' ? FE_PROBE_SQL : LEADER_PROBE_SQL));
       return true;
     } catch (error) {
       // An FE that refuses a password is up.
-      return aboutPassword(error);
+      return isPasswordError(error);
     } finally {
       this.isBusy = false;
     }

@@ -1,20 +1,20 @@
 import type { Duplex } from 'node:stream';
-import type { Sql } from '../starrocks/client.ts';
-import type { Ask } from '../starrocks/cluster-state.ts';
-import { type Account, login } from '../starrocks/login.ts';
+import type { SqlConnection } from '../starrocks/client.ts';
+import type { MachineRoute } from '../starrocks/cluster-state.ts';
+import { logInToFe, type SqlAccount } from '../starrocks/login.ts';
 import { connectToAny } from '../starrocks/patience.ts';
 import { SqlSession } from '../starrocks/sql-session.ts';
 
-export interface ClientAccess extends Account {
-  readonly frontends: readonly Ask[];
+export interface ClientAccess extends SqlAccount {
+  readonly frontends: readonly MachineRoute[];
   readonly query_port: number;
 }
 
 /** Whether the run has stopped this FE or is stopping it. A stopping FE waits until its clients have disconnected. */
-export type IsAway = (fe: string) => boolean;
+export type IsFeStopped = (fe: string) => boolean;
 
 /** StarRocks recommends at most one load a second from a client, and each INSERT is a load. */
-export const STATEMENT_EACH_MS = 1000;
+export const STATEMENT_INTERVAL_MS = 1000;
 
 /**
  * A statement hangs on a silent BE for up to 44 s, until the leader marks the BE dead. If the client disconnects before
@@ -23,12 +23,12 @@ export const STATEMENT_EACH_MS = 1000;
 export const STATEMENT_LIMIT_MS = 60_000;
 
 /** Chooses an FE like a client that knows all of them: it stays with one FE until that fails. */
-export class FrontendChoice {
-  readonly #frontends: readonly Ask[];
-  readonly #isAway: IsAway;
+export class FrontendFailover {
+  readonly #frontends: readonly MachineRoute[];
+  readonly #isAway: IsFeStopped;
   #turn = 0;
 
-  constructor(frontends: readonly Ask[], isAway: IsAway) {
+  constructor(frontends: readonly MachineRoute[], isAway: IsFeStopped) {
     this.#frontends = frontends;
     this.#isAway = isAway;
   }
@@ -37,11 +37,11 @@ export class FrontendChoice {
    * Connects to the first FE that accepts the connection.
    * @throws the error of the last FE
    */
-  open<T>(connect: (fe: Ask) => Promise<T>): Promise<T> {
+  open<T>(connect: (fe: MachineRoute) => Promise<T>): Promise<T> {
     return connectToAny(this.#inTurn(), connect, { noCandidate: new Error('No FE runs') });
   }
 
-  *#inTurn(): Generator<Ask> {
+  *#inTurn(): Generator<MachineRoute> {
     for (let left = this.#frontends.length; left > 0; left -= 1, this.leave()) {
       const fe = this.#frontends[this.#turn];
       if (fe !== undefined && !this.#isAway(fe.address)) yield fe;
@@ -57,7 +57,7 @@ export class FrontendChoice {
 /** Acts like a pooled connection: if the FE closes it between two statements, it reconnects without an error. */
 export class ClientSession {
   readonly #access: ClientAccess;
-  readonly #choice: FrontendChoice;
+  readonly #choice: FrontendFailover;
   readonly #session = new SqlSession({
     logIn: () => this.#choice.open(fe => this.#logIn(fe)),
     disconnectsAfter: () => true,
@@ -66,13 +66,13 @@ export class ClientSession {
   #stream: Duplex | null = null;
   #isOver = false;
 
-  constructor(access: ClientAccess, isAway: IsAway) {
+  constructor(access: ClientAccess, isAway: IsFeStopped) {
     this.#access = access;
-    this.#choice = new FrontendChoice(access.frontends, isAway);
+    this.#choice = new FrontendFailover(access.frontends, isAway);
   }
 
   /** Never repeats `work`. After a failure, the next call goes to another FE. */
-  ask<T>(work: (sql: Sql) => Promise<T>): Promise<T> {
+  ask<T>(work: (sql: SqlConnection) => Promise<T>): Promise<T> {
     if (this.#stream?.readable !== true) this.#session.disconnect();
     return this.#session.once(work);
   }
@@ -83,7 +83,7 @@ export class ClientSession {
     this.#stream?.destroy();
   }
 
-  async #logIn({ address, forward }: Ask): Promise<Sql> {
+  async #logIn({ address, forward }: MachineRoute): Promise<SqlConnection> {
     const { query_port, user, password } = this.#access;
     const connect = async (): Promise<Duplex> => {
       this.#refuseIfOver();
@@ -91,7 +91,7 @@ export class ClientSession {
       this.#refuseIfOver();
       return this.#stream;
     };
-    const { sql } = await login({ connect, user, password, timeoutMs: STATEMENT_LIMIT_MS });
+    const { sql } = await logInToFe({ connect, user, password, timeoutMs: STATEMENT_LIMIT_MS });
     // Only the end of this connection leads to another login, which must begin with another FE.
     this.#choice.leave();
     return sql;

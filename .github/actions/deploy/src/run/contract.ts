@@ -2,12 +2,12 @@ import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
 import type { Approval } from '../plan/approval.ts';
 import type { Operation } from '../world/operation.ts';
-import type { View } from '../world/situation.ts';
+import type { ClusterView } from '../world/situation.ts';
 import type { Step } from '../world/step.ts';
 import type { World } from '../world/world.ts';
 
 /** The machines and nodes to observe again. The cluster's rows are always read. */
-export interface Scope {
+export interface ObservationScope {
   readonly machines: 'all' | readonly string[];
   /** Hosts whose nodes are asked whether they answer. */
   readonly answers: 'all' | readonly string[];
@@ -15,7 +15,7 @@ export interface Scope {
 
 /** The machines and the cluster, as `converge` needs them. */
 export interface Fleet {
-  observe(before: World, what: Scope): Promise<World>;
+  observe(before: World, what: ObservationScope): Promise<World>;
   /**
    * Runs one operation.
    * @param then `observe` also observes the machine in the same round trip, after a step's last operation
@@ -30,12 +30,12 @@ export interface Fleet {
 }
 
 /** `running`: the run was cancelled, but the machine still carries out the step. */
-export type StepOutcome = 'done' | 'failed' | 'not-begun' | 'running';
+export type StepRecordOutcome = 'done' | 'failed' | 'not-begun' | 'running';
 
 export interface StepRecord {
   readonly title: string;
   readonly step: Step;
-  readonly outcome: StepOutcome;
+  readonly outcome: StepRecordOutcome;
   /** Milliseconds since the epoch; null for a step that has not begun, or not ended. */
   readonly started: number | null;
   readonly ended: number | null;
@@ -55,10 +55,10 @@ export interface RunPolicy {
   /** After an abort, no step begins, and the run waits for running operations only as long as `GRACE_MS` allows. */
   readonly signal: AbortSignal;
   /** Waits for work that these steps would disturb. Returns whether it has waited, or why the steps may not begin. */
-  readonly awaits?: (steps: readonly Step[], v: View) => Promise<boolean | Problem>;
+  readonly awaits?: (steps: readonly Step[], v: ClusterView) => Promise<boolean | Problem>;
   /** Adds details about unhealthy tablets to progress messages and problems. */
   readonly tablets?: {
-    describe(v: View): Promise<string>;
-    explain(problem: Problem, v: View): Promise<Problem>;
+    describe(v: ClusterView): Promise<string>;
+    explain(problem: Problem, v: ClusterView): Promise<Problem>;
   };
 }

@@ -1,30 +1,37 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
-import { next } from '../plan/next.ts';
-import { firstMemory, type GrowingMemory, holders, type Request, type View, view } from '../world/situation.ts';
-import { type Next, type Postponed, type Step, stepTitle } from '../world/step.ts';
+import { decideNext } from '../plan/next.ts';
+import {
+  allBackends,
+  buildView,
+  type ClusterView,
+  initialRunMemory,
+  type MutableRunMemory,
+  type RunRequest,
+} from '../world/situation.ts';
+import { type PlannerDecision, type PostponedChange, type Step, stepTitle } from '../world/step.ts';
 import { nodeKey, type World } from '../world/world.ts';
 import { cancelledBefore } from './cancelled.ts';
-import type { Fleet, RunPolicy, Scope, StepRecord } from './contract.ts';
-import { CrashLoops } from './crash-loops.ts';
-import { explained, waitedFor } from './explained.ts';
-import { GRACE_MS, Grace } from './grace.ts';
-import { LastSeen } from './last-seen.ts';
-import { followsTablets, Repeats } from './repeats.ts';
-import { Waits } from './waits.ts';
+import type { Fleet, ObservationScope, RunPolicy, StepRecord } from './contract.ts';
+import { CrashLoopDetector } from './crash-loops.ts';
+import { awaitedNodes, withNodeDiagnosis } from './explained.ts';
+import { GRACE_MS, GracePeriod } from './grace.ts';
+import { LastSeenMachines } from './last-seen.ts';
+import { onlyTogglesRepair, RepeatDetector } from './repeats.ts';
+import { WaitTimer } from './waits.ts';
 import { runWave } from './wave.ts';
 
-export interface Convergence {
+export interface ConvergeResult {
   readonly world: World;
   readonly records: readonly StepRecord[];
   readonly problems: readonly Problem[];
   /** Changes that are left for a later run; null if this run ended before the planner listed them. */
-  readonly waiting: readonly Postponed[] | null;
+  readonly waiting: readonly PostponedChange[] | null;
 }
 
-type Wait = Extract<Next, { kind: 'wait' }>;
-type Wave = Extract<Next, { kind: 'wave' }>;
+type Wait = Extract<PlannerDecision, { kind: 'wait' }>;
+type Wave = Extract<PlannerDecision, { kind: 'wave' }>;
 
 /** The interval at which the cluster is polled during a wait. */
 const POLL_MS = 200;
@@ -38,9 +45,9 @@ export async function converge(
   desired: ClusterJson,
   fleet: Fleet,
   start: World,
-  request: Request,
+  request: RunRequest,
   policy: RunPolicy,
-): Promise<Convergence> {
+): Promise<ConvergeResult> {
   const rounds = new Rounds(desired, fleet, start, request, policy);
   for (;;) {
     const end = await rounds.one();
@@ -52,15 +59,15 @@ export async function converge(
 class Rounds {
   readonly #desired: ClusterJson;
   readonly #fleet: Fleet;
-  readonly #request: Request;
+  readonly #request: RunRequest;
   readonly #policy: RunPolicy;
-  readonly #grace: Grace;
-  readonly #memory: GrowingMemory;
+  readonly #grace: GracePeriod;
+  readonly #memory: MutableRunMemory;
   readonly #records: StepRecord[] = [];
-  readonly #waits = new Waits();
-  readonly #loops = new CrashLoops();
-  readonly #seen = new LastSeen();
-  readonly #repeats = new Repeats();
+  readonly #waits = new WaitTimer();
+  readonly #loops = new CrashLoopDetector();
+  readonly #seen = new LastSeenMachines();
+  readonly #repeats = new RepeatDetector();
   /** Problems of optional steps. They do not stop the run, and are reported at its end. */
   readonly #late: Problem[] = [];
   #world: World;
@@ -69,22 +76,22 @@ class Rounds {
   /** Whether the silent machines were asked once more since the last wave. */
   #askedAgain = false;
 
-  constructor(desired: ClusterJson, fleet: Fleet, start: World, request: Request, policy: RunPolicy) {
+  constructor(desired: ClusterJson, fleet: Fleet, start: World, request: RunRequest, policy: RunPolicy) {
     this.#desired = desired;
     this.#fleet = fleet;
     this.#world = start;
     this.#request = request;
     this.#policy = policy;
-    this.#grace = Grace.of(policy.signal);
-    this.#memory = firstMemory(start);
+    this.#grace = GracePeriod.of(policy.signal);
+    this.#memory = initialRunMemory(start);
   }
 
-  async one(): Promise<Convergence | null> {
+  async one(): Promise<ConvergeResult | null> {
     this.#seen.note(this.#world);
-    const v = view({ desired: this.#desired, world: this.#world, request: this.#request, memory: this.#memory });
-    const decision = next(v);
+    const v = buildView({ desired: this.#desired, world: this.#world, request: this.#request, memory: this.#memory });
+    const decision = decideNext(v);
     if (decision.kind === 'wait') return this.#wait(decision, v);
-    if (!followsTablets(decision)) this.#waits.end();
+    if (!onlyTogglesRepair(decision)) this.#waits.end();
     if (!this.#fresh) {
       this.#policy.onProgress({ host: null, service: null, doing: null });
       await this.#look({ machines: this.#world.cluster.known ? [] : 'all', answers: 'all' });
@@ -92,7 +99,7 @@ class Rounds {
       return null;
     }
     if (decision.kind === 'wave') return this.#wave(decision, v);
-    const silent = this.#askedAgain || this.#policy.signal.aborted ? [] : this.#seen.silent(v);
+    const silent = this.#askedAgain || this.#policy.signal.aborted ? [] : this.#seen.silentMachines(v);
     if (silent.length > 0) {
       // A busy machine may only have been slow.
       this.#askedAgain = true;
@@ -100,10 +107,10 @@ class Rounds {
       return null;
     }
     if (decision.kind === 'blocked') return this.#ended(decision.problems);
-    return this.#ended(this.#seen.missed(v), decision.waiting ?? []);
+    return this.#ended(this.#seen.silentMachineProblems(v), decision.waiting ?? []);
   }
 
-  async #wait(decision: Wait, v: View): Promise<Convergence | null> {
+  async #wait(decision: Wait, v: ClusterView): Promise<ConvergeResult | null> {
     const { onProgress, signal } = this.#policy;
     // While a BE is away, all its tablets are unhealthy, and the wait is for the BE.
     const tablets =
@@ -113,19 +120,19 @@ class Rounds {
     const lag = (await tablets?.describe(v)) ?? '';
     const over = signal.aborted
       ? cancelledBefore(`this was confirmed: ${decision.reason}`)
-      : this.#waits.over(decision);
+      : this.#waits.timeoutProblem(decision);
     if (over !== null && !signal.aborted) {
       if (decision.days) return this.#endedDraining(decision, v);
       if (decision.optional) return this.#spare([decision.reason]);
     }
     if (over !== null) {
-      const whole = tablets?.explain(over, v) ?? explained(this.#fleet, over, waitedFor(decision, v), v);
+      const whole = tablets?.explain(over, v) ?? withNodeDiagnosis(this.#fleet, over, awaitedNodes(decision, v), v);
       return this.#ended([(await this.#grace.within(GRACE_MS.observe, whole)) ?? over]);
     }
     const loop = decision.days
       ? null
-      : await this.#loops.found(this.#fleet, waitedFor(decision, v), decision.limit_seconds);
-    if (loop !== null) return this.#ended([await explained(this.#fleet, loop.problem, [loop.node], v)]);
+      : await this.#loops.findCrashingNode(this.#fleet, awaitedNodes(decision, v), decision.limit_seconds);
+    if (loop !== null) return this.#ended([await withNodeDiagnosis(this.#fleet, loop.problem, [loop.node], v)]);
     const waiting = { service: decision.service, doing: `waiting until ${decision.reason}${lag && `: ${lag}`}` };
     // A wait for the cluster as a whole names no machine.
     for (const host of decision.hosts.length > 0 ? decision.hosts : [null]) onProgress({ host, ...waiting });
@@ -137,13 +144,13 @@ class Rounds {
   }
 
   /** Observes the machines of draining BEs before ending: they record how long each drain has lasted. */
-  async #endedDraining({ waiting = [] }: Wait, v: View): Promise<Convergence> {
-    const draining = holders(v).filter(({ row }) => row?.system_decommissioned === true);
+  async #endedDraining({ waiting = [] }: Wait, v: ClusterView): Promise<ConvergeResult> {
+    const draining = allBackends(v).filter(({ row }) => row?.system_decommissioned === true);
     await this.#look({ machines: [...new Set(draining.map(({ host }) => host.address))], answers: [] });
     return this.#ended([], waiting);
   }
 
-  async #wave(decision: Wave, v: View): Promise<Convergence | null> {
+  async #wave(decision: Wave, v: ClusterView): Promise<ConvergeResult | null> {
     const { title, steps, optional } = decision;
     const { signal, awaits } = this.#policy;
     if (signal.aborted) return this.#notBegun(steps, cancelledBefore(title));
@@ -169,7 +176,7 @@ class Rounds {
   }
 
   /** Observes again. If there is no answer in time after a cancellation, keeps the last world. */
-  async #look(what: Scope): Promise<void> {
+  async #look(what: ObservationScope): Promise<void> {
     this.#world = (await this.#grace.within(GRACE_MS.observe, this.#fleet.observe(this.#world, what))) ?? this.#world;
   }
 
@@ -179,13 +186,13 @@ class Rounds {
     return null;
   }
 
-  #notBegun(steps: readonly Step[], why: Problem): Convergence {
+  #notBegun(steps: readonly Step[], why: Problem): ConvergeResult {
     const unbegun = { outcome: 'not-begun', started: null, ended: null } as const;
     this.#records.push(...steps.map(step => ({ title: stepTitle(step), step, ...unbegun })));
     return this.#ended([why]);
   }
 
-  #ended(problems: readonly Problem[], waiting: readonly Postponed[] | null = null): Convergence {
+  #ended(problems: readonly Problem[], waiting: readonly PostponedChange[] | null = null): ConvergeResult {
     return { world: this.#world, records: this.#records, waiting, problems: [...problems, ...this.#late] };
   }
 }

@@ -1,6 +1,6 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { quote } from '../ssh/quote.ts';
+import { shellQuote } from '../ssh/quote.ts';
 import { chosenHosts } from './chosen-hosts.ts';
 
 /**
@@ -27,16 +27,18 @@ function commandsOf(host: CompiledHost): string[] {
   const { ssh } = host;
   const port = ssh.port === 22 ? '' : ` -p ${ssh.port}`;
   const jump =
-    ssh.bastion === null ? '' : ` -J ${quote(`${ssh.bastion.user}@${hostPort(ssh.bastion.host, ssh.bastion.port)}`)}`;
+    ssh.bastion === null
+      ? ''
+      : ` -J ${shellQuote(`${ssh.bastion.user}@${hostPort(ssh.bastion.host, ssh.bastion.port)}`)}`;
   const sudo = ssh.sudo ? 'sudo -n ' : '';
   return [
     '',
     `# ${host.address}: ${services.map(({ name }) => name).join(', ')}`,
     // Pass the commands as ssh's input: as separate lines, they would run on the local machine if ssh failed.
-    `ssh${port}${jump} ${quote(`${ssh.user}@${ssh.host}`)} sh -e <<'END'`,
+    `ssh${port}${jump} ${shellQuote(`${ssh.user}@${ssh.host}`)} sh -e <<'END'`,
     // If the machine sets these variables, Compose would stop another project.
-    `${sudo}env -u COMPOSE_FILE -u COMPOSE_PROJECT_NAME docker compose --project-directory ${quote(host.deploy_dir)} down`,
-    `${sudo}rm -rf --one-file-system ${[host.deploy_dir, ...outside].map(quote).join(' ')}`,
+    `${sudo}env -u COMPOSE_FILE -u COMPOSE_PROJECT_NAME docker compose --project-directory ${shellQuote(host.deploy_dir)} down`,
+    `${sudo}rm -rf --one-file-system ${[host.deploy_dir, ...outside].map(shellQuote).join(' ')}`,
     'END',
   ];
 }

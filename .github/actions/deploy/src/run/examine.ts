@@ -1,23 +1,23 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import type { Examined, Found } from '../conditions/condition.ts';
-import type { Change } from '../conditions/fix.ts';
-import { OWN_ADDRESSES, ownAddresses } from '../conditions/names.ts';
-import { SHUT_OUT } from '../conditions/network.ts';
-import { isShut } from '../conditions/ways.ts';
-import { checkQuestions, judged } from '../diagnose/checks.ts';
+import type { ConditionResult, MachineEvidence } from '../conditions/condition.ts';
+import type { MachineChange } from '../conditions/fix.ts';
+import { OWN_ADDRESSES_FACT, ownAddresses } from '../conditions/names.ts';
+import { SHUT_OUT_FACT } from '../conditions/network.ts';
+import { isBlockedConnection } from '../conditions/ways.ts';
+import { checkQuestions, evaluateAllConditions } from '../diagnose/checks.ts';
 import { DeployError } from '../error.ts';
 import { makeChangeCommand } from '../machine/make-change.ts';
 import { parseProbe, probeCommand } from '../machine/probe.ts';
-import { type HostWorld, machinesOf } from '../world/world.ts';
+import { type ObservedMachine, reachedMachines } from '../world/world.ts';
 import { requestedHosts } from './chosen-hosts.ts';
-import { type Machines, machinesAt } from './fleet.ts';
+import { type ClusterMachines, clusterMachinesAt } from './fleet.ts';
 import type { RunOptions } from './run-state.ts';
 
 export interface ExaminedMachine {
   readonly host: CompiledHost;
-  readonly machine: HostWorld;
+  readonly machine: ObservedMachine;
   /** The result of every condition that applies to this machine. */
-  readonly found: readonly Found[];
+  readonly found: readonly ConditionResult[];
 }
 
 export interface Examination {
@@ -26,19 +26,19 @@ export interface Examination {
   readonly unreached: ReadonlyMap<string, DeployError>;
 }
 
-type Answered = Examined & Required<Pick<Examined, 'answer'>>;
+type Answered = MachineEvidence & Required<Pick<MachineEvidence, 'answer'>>;
 
 /** Adds to each machine's facts what the other machines have found out about it. */
 function withWhatOthersKnow(all: readonly Answered[]): Answered[] {
   if (all.length < 2) return [...all];
   const own = ownAddresses(all);
   const ways = all.flatMap(({ answer }) => Object.entries(answer.reach));
-  const shut = new Set(ways.flatMap(([to, found]) => (isShut(found) ? [to.replace(/:\d+$/, '')] : [])));
+  const shut = new Set(ways.flatMap(([to, found]) => (isBlockedConnection(found) ? [to.replace(/:\d+$/, '')] : [])));
   return all.map(one => {
     const machine = {
       ...one.answer.machine,
-      [SHUT_OUT]: shut.has(one.host.address) ? 'yes' : 'no',
-      [OWN_ADDRESSES]: own,
+      [SHUT_OUT_FACT]: shut.has(one.host.address) ? 'yes' : 'no',
+      [OWN_ADDRESSES_FACT]: own,
     };
     return { ...one, answer: { ...one.answer, machine } };
   });
@@ -48,20 +48,20 @@ function withWhatOthersKnow(all: readonly Answered[]): Answered[] {
 const CHANGE_MS = 30 * 60_000;
 
 /** Checks and prepares the chosen machines of cluster.yaml, deployed or not, over one connection to each. */
-export class Examiner {
+export class MachineExaminer {
   readonly #options: RunOptions;
   readonly #hosts: readonly CompiledHost[];
-  readonly #machines: Machines;
+  readonly #machines: ClusterMachines;
 
   constructor(options: RunOptions) {
     this.#options = options;
     this.#hosts = requestedHosts(options);
-    this.#machines = machinesAt(this.#hosts, options);
+    this.#machines = clusterMachinesAt(this.#hosts, options);
   }
 
   /** Runs the checks of `doctor`. */
   async look(): Promise<Examination> {
-    const machines = machinesOf(await this.#machines.observeMachines());
+    const machines = reachedMachines(await this.#machines.observeMachines());
     const fleet = { desired: this.#options.desired.cluster, machines };
     const unreached = new Map([...this.#machines.unreached].filter(([address]) => !machines.has(address)));
     const all = await Promise.all(
@@ -79,10 +79,10 @@ export class Examiner {
       }),
     );
     const examined = withWhatOthersKnow(all.flat());
-    return { machines: examined.map(one => ({ ...one, found: judged(one) })), unreached };
+    return { machines: examined.map(one => ({ ...one, found: evaluateAllConditions(one) })), unreached };
   }
 
-  async #ask(one: Pick<Examined, 'host' | 'machine' | 'fleet'>): Promise<Answered> {
+  async #ask(one: Pick<MachineEvidence, 'host' | 'machine' | 'fleet'>): Promise<Answered> {
     const { host } = one;
     const asked = checkQuestions(host, one.fleet);
     const { connections } = this.#machines;
@@ -99,7 +99,10 @@ export class Examiner {
    * Applies these changes in order, as root. A change that has begun finishes even if this program ends.
    * @returns null on success; otherwise why a change failed, and the later ones are skipped
    */
-  async make({ host, machine }: Omit<ExaminedMachine, 'found'>, changes: readonly Change[]): Promise<string | null> {
+  async make(
+    { host, machine }: Omit<ExaminedMachine, 'found'>,
+    changes: readonly MachineChange[],
+  ): Promise<string | null> {
     const { connections } = this.#machines;
     const sudo = host.ssh.sudo || machine.visitor === true ? 'sudo -n ' : '';
     const limits = { timeoutMs: CHANGE_MS, maxBytes: 2 ** 20 };

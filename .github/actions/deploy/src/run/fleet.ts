@@ -1,27 +1,27 @@
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { DeployError, orNull } from '../error.ts';
+import { DeployError, nullOnDeployError } from '../error.ts';
 import { Connections } from '../machine/connections.ts';
-import type { Session } from '../machine/session.ts';
-import { Sessions } from '../machine/sessions.ts';
-import type { Desired } from '../repository/desired.ts';
+import type { MachineSession } from '../machine/session.ts';
+import { MachineSessions } from '../machine/sessions.ts';
+import type { DesiredState } from '../repository/desired.ts';
 import type { Provenance } from '../repository/provenance.ts';
-import type { LoginOptions } from '../ssh/login.ts';
-import { hasMovedPort, LiveCluster } from '../starrocks/live-cluster.ts';
-import { accountOf } from '../starrocks/login.ts';
+import type { SshLoginOptions } from '../ssh/login.ts';
+import { hasBePortChanged, LiveCluster } from '../starrocks/live-cluster.ts';
+import { sqlAccountOf } from '../starrocks/login.ts';
 import { volumeSettings } from '../starrocks/storage-volume.ts';
-import { changesByItself } from '../world/blacklists.ts';
-import { type SetSettings, withSettings } from '../world/by-sql/settings.ts';
+import { blacklistsMayChange } from '../world/blacklists.ts';
+import { afterSetSettings, type SetSettingsStatement } from '../world/by-sql/settings.ts';
 import type { Operation } from '../world/operation.ts';
-import { placesOf } from '../world/place.ts';
-import { hasEndedBetween, withoutEndedProcesses } from '../world/setting-drift.ts';
-import type { Statement } from '../world/sql-operations.ts';
+import { placementsOf } from '../world/place.ts';
+import { hasProcessEndedBetween, withoutEndedProcesses } from '../world/setting-drift.ts';
+import type { SqlStatement } from '../world/sql-operations.ts';
 import { type ClusterRows, known, unknown, type World } from '../world/world.ts';
-import type { Fleet, Scope } from './contract.ts';
+import type { Fleet, ObservationScope } from './contract.ts';
 
 export interface MachinesOptions {
-  readonly desired: Desired;
+  readonly desired: DesiredState;
   readonly provenance: Provenance;
-  readonly connection: Omit<LoginOptions, 'limitSeconds'>;
+  readonly connection: Omit<SshLoginOptions, 'limitSeconds'>;
   readonly password: string | null;
   /** Number of machines to connect to, and to upload to, at the same time. */
   readonly parallelism: number;
@@ -32,16 +32,16 @@ export interface MachinesOptions {
 }
 
 /** The machines of one run, and the cluster that runs on them. */
-export class Machines implements Fleet {
+export class ClusterMachines implements Fleet {
   readonly #declared: readonly CompiledHost[];
   /** By address, each machine with all its services, declared or leaving. */
   readonly #hosts: Map<string, CompiledHost>;
   readonly connections: Connections;
-  readonly #sessions: Sessions;
+  readonly #sessions: MachineSessions;
   readonly live: LiveCluster;
   readonly #signal: AbortSignal | undefined;
   /** Live settings that were applied since the last observation. */
-  readonly #given: SetSettings[] = [];
+  readonly #given: SetSettingsStatement[] = [];
 
   constructor({ desired, provenance, connection, password, parallelism, secrets, ...rest }: MachinesOptions) {
     const { cluster, files } = desired;
@@ -51,12 +51,12 @@ export class Machines implements Fleet {
     this.#signal = connection.signal;
     this.#hosts = new Map(cluster.hosts.map(host => [host.address, host]));
     this.connections = new Connections({ cluster, connection, parallelism });
-    this.#sessions = new Sessions(this.connections, {
+    this.#sessions = new MachineSessions(this.connections, {
       ...{ cluster, files, owner: { run, actor, commit }, repository, secrets, service_secrets },
       ...{ counters: connection.counters, signal: connection.signal },
     });
     const volume = cluster.shared_data && volumeSettings(cluster.shared_data, service_secrets);
-    this.live = new LiveCluster(cluster, this.connections, accountOf(cluster, password), volume);
+    this.live = new LiveCluster(cluster, this.connections, sqlAccountOf(cluster, password), volume);
   }
 
   get locked(): ReadonlySet<string> {
@@ -81,10 +81,10 @@ export class Machines implements Fleet {
       return answer?.known === true && answer.value.containers.length === 0;
     });
     const [world] = await Promise.all([
-      this.observe({ ...firstWorld(hosts, null), ...history }, { machines: [], answers: 'all' }),
+      this.observe({ ...initialWorld(hosts, null), ...history }, { machines: [], answers: 'all' }),
       ...bare.map(host => this.connections.forwards(host)),
     ]);
-    return { ...world, hosts: this.connections.withoutDeaf(world.hosts) };
+    return { ...world, hosts: this.connections.withNonForwardingAsUnknown(world.hosts) };
   }
 
   /** Observes only the machines, which needs no running StarRocks. */
@@ -100,14 +100,14 @@ export class Machines implements Fleet {
   /** Adds the nodes that leave the cluster to the world, and observes their machines as they were last compiled. */
   async follow(world: World, leaving: readonly CompiledHost[]): Promise<World> {
     if (leaving.length === 0) return world;
-    for (const host of leaving) this.#hosts.set(host.address, together(this.#hosts.get(host.address), host));
+    for (const host of leaving) this.#hosts.set(host.address, withLeavingServices(this.#hosts.get(host.address), host));
     const whole = leaving.map(host => this.#hosts.get(host.address) ?? host);
     const hosts = { ...world.hosts, ...(await this.#observed(whole)) };
-    const answers = await this.live.answers(whole, hosts, world.cluster);
+    const answers = await this.live.probeNodes(whole, hosts, world.cluster);
     return { ...world, hosts, leaving, answers: { ...world.answers, ...answers } };
   }
 
-  async observe(before: World, { machines: wanted, answers: of }: Scope): Promise<World> {
+  async observe(before: World, { machines: wanted, answers: of }: ObservationScope): Promise<World> {
     const chosen = wanted === 'all' ? this.connections.addresses : wanted;
     const peers = this.#peersOf(chosen);
     const machines = [...new Set([...chosen, ...peers.map(({ address }) => address)])];
@@ -122,31 +122,31 @@ export class Machines implements Fleet {
     };
     const [seen, rows, answers] = await Promise.all([
       Promise.all(machines.map(async address => [address, await again(address)] as const)),
-      this.live.rows({ ...before, hosts: settled }),
-      this.live.answers(asked, settled, before.cluster),
+      this.live.readRows({ ...before, hosts: settled }),
+      this.live.probeNodes(asked, settled, before.cluster),
     ]);
     const hosts = { ...before.hosts, ...Object.fromEntries(seen) };
-    const cluster = await this.live.withTables(rows, hosts);
+    const cluster = await this.live.withTableFacts(rows, hosts);
     // The port of these BEs has changed, so the first query went to the wrong one.
-    const moved = asked.filter(host => hasMovedPort(host, before.cluster, cluster));
+    const moved = asked.filter(host => hasBePortChanged(host, before.cluster, cluster));
     const [late, moving] = await Promise.all([
-      this.live.answers(moved, settled, cluster),
-      this.live.keepalivedAnswers(asked, hosts),
+      this.live.probeNodes(moved, settled, cluster),
+      this.live.probeKeepalived(asked, hosts),
     ]);
     // The running values are read only once: a query that BEs run may hang while one of them restarts.
-    const given = this.#given.splice(0).reduce(withSettings, before);
-    const earlier = withoutEndedProcesses(given, key => hasEndedBetween(before.hosts, hosts, key));
+    const given = this.#given.splice(0).reduce(afterSetSettings, before);
+    const earlier = withoutEndedProcesses(given, key => hasProcessEndedBetween(before.hosts, hosts, key));
     const world = { ...earlier, hosts, cluster, answers: { ...before.answers, ...answers, ...late, ...moving } };
     const [switches, blacklists] = await Promise.all([
       cluster.known ? this.live.switches(hosts) : {},
-      cluster.known && (of === 'all' || changesByItself(before)) ? this.live.blacklists(world) : {},
+      cluster.known && (of === 'all' || blacklistsMayChange(before)) ? this.live.blacklists(world) : {},
     ]);
     return { ...world, switches, ...blacklists };
   }
 
   /** keepalived moves the clients' address between its machines, so they are always observed together. */
   #peersOf(addresses: readonly string[]): readonly CompiledHost[] {
-    const peers = placesOf(this.#declared).tools.flatMap(({ host, service }) =>
+    const peers = placementsOf(this.#declared).tools.flatMap(({ host, service }) =>
       service.kind === 'keepalived' && this.connections.addresses.includes(host.address) ? host : [],
     );
     return peers.some(({ address }) => addresses.includes(address)) ? peers : [];
@@ -154,11 +154,11 @@ export class Machines implements Fleet {
 
   async run(operation: Operation, then: 'more' | 'observe', told?: (progress: string) => void): Promise<void> {
     if (operation.kind === 'sql') return this.#apply(operation.statement, told);
-    if (operation.kind === 'tryVolume') return this.live.tryVolume(this.connections.wayTo(operation.host));
+    if (operation.kind === 'tryVolume') return this.live.checkVolume(this.connections.wayTo(operation.host));
     return this.#sessions.run(operation, then, told);
   }
 
-  async #apply(statement: Statement, told?: (progress: string) => void): Promise<void> {
+  async #apply(statement: SqlStatement, told?: (progress: string) => void): Promise<void> {
     try {
       await this.live.apply(statement, { told, signal: this.#signal });
       if (statement.kind === 'setSettings') this.#given.push(statement);
@@ -166,13 +166,15 @@ export class Machines implements Fleet {
       // Record the refusal, or every later run would try the same live change in vain.
       if (statement.kind === 'setSettings' && error instanceof DeployError && error.problem.code === 'E_SETTING') {
         const { service, node, expects, digest } = statement;
-        await orNull(this.#sessions.run({ kind: 'decline', host: node.host, service, expects, digest }, 'more'));
+        await nullOnDeployError(
+          this.#sessions.run({ kind: 'decline', host: node.host, service, expects, digest }, 'more'),
+        );
       }
       throw error;
     }
   }
 
-  open(host: CompiledHost): Promise<Session> {
+  open(host: CompiledHost): Promise<MachineSession> {
     return this.#sessions.open(this.#hosts.get(host.address) ?? host);
   }
 
@@ -204,22 +206,22 @@ export class Machines implements Fleet {
 }
 
 /** Returns the machines of a run that connects to these hosts only. */
-export function machinesAt(hosts: readonly CompiledHost[], options: MachinesOptions): Machines {
+export function clusterMachinesAt(hosts: readonly CompiledHost[], options: MachinesOptions): ClusterMachines {
   const { desired } = options;
-  return new Machines({ ...options, desired: { ...desired, cluster: { ...desired.cluster, hosts } } });
+  return new ClusterMachines({ ...options, desired: { ...desired, cluster: { ...desired.cluster, hosts } } });
 }
 
 /**
  * Returns a world in which no node has been queried yet.
  * @param rows null if no FE was asked for its rows
  */
-export function firstWorld(hosts: World['hosts'], rows: ClusterRows | null): World {
+export function initialWorld(hosts: World['hosts'], rows: ClusterRows | null): World {
   const cluster = rows === null ? unknown('not asked yet') : known(rows);
   return { hosts, cluster, leaving: [], answers: {}, switches: {} };
 }
 
 /** Merges the services that leave a machine with those that stay on it. */
-function together(stays: CompiledHost | undefined, leaves: CompiledHost): CompiledHost {
+function withLeavingServices(stays: CompiledHost | undefined, leaves: CompiledHost): CompiledHost {
   if (stays === undefined) return leaves;
   return { ...stays, fe: stays.fe ?? leaves.fe, be: [...stays.be, ...leaves.be] };
 }

@@ -2,8 +2,8 @@
  * Limits how long a cancelled run continues. A runner kills the run about ten seconds after cancelling it, and by then
  * the run must have reported where it stopped. Each signal has one instance, so all parts count from the same moment.
  */
-export class Grace {
-  static readonly #all = new WeakMap<AbortSignal, Grace>();
+export class GracePeriod {
+  static readonly #all = new WeakMap<AbortSignal, GracePeriod>();
   readonly #armed = new Set<() => void>();
   #since: number | null = null;
 
@@ -17,9 +17,9 @@ export class Grace {
     else signal.addEventListener('abort', begin, { once: true });
   }
 
-  static of(signal: AbortSignal): Grace {
-    const there = Grace.#all.get(signal) ?? new Grace(signal);
-    Grace.#all.set(signal, there);
+  static of(signal: AbortSignal): GracePeriod {
+    const there = GracePeriod.#all.get(signal) ?? new GracePeriod(signal);
+    GracePeriod.#all.set(signal, there);
     return there;
   }
 

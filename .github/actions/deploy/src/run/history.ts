@@ -2,10 +2,10 @@ import type { DeployError } from '../error.ts';
 import { historyCommand, parseHistory } from '../machine/history.ts';
 import type { AuditRecord } from '../report/run-report.ts';
 import { requestedHosts } from './chosen-hosts.ts';
-import { machinesAt } from './fleet.ts';
+import { clusterMachinesAt } from './fleet.ts';
 import type { RunOptions } from './run-state.ts';
 
-export interface History {
+export interface RunHistory {
   /** Newest first, each run once. */
   readonly runs: readonly (AuditRecord & { readonly hosts: readonly string[] })[];
   /** Why machines could not be asked, by address. */
@@ -13,16 +13,16 @@ export interface History {
 }
 
 /** Reads the records that the chosen machines keep of the runs that changed them. */
-export async function readHistory(options: RunOptions): Promise<History> {
+export async function readRunHistory(options: RunOptions): Promise<RunHistory> {
   const hosts = requestedHosts(options);
-  const machines = machinesAt(hosts, options);
+  const machines = clusterMachinesAt(hosts, options);
   const runs = new Map<string, AuditRecord & { hosts: string[] }>();
   try {
     await machines.observeMachines();
     for (const host of hosts) {
       if (host.maintenance || machines.unreached.has(host.address)) continue;
       const { stdout } = await machines.connections.exec(host, historyCommand(host));
-      for (const record of parseHistory(stdout).flatMap(parsed)) {
+      for (const record of parseHistory(stdout).flatMap(parseRecord)) {
         const key = `${record.started} ${record.run}`;
         const known = runs.get(key);
         if (known === undefined) runs.set(key, { ...record, hosts: [host.address] });
@@ -37,7 +37,7 @@ export async function readHistory(options: RunOptions): Promise<History> {
 }
 
 /** Skips a record that this program did not write. */
-function parsed(text: string): AuditRecord[] {
+function parseRecord(text: string): AuditRecord[] {
   try {
     const record = JSON.parse(text);
     const whole = record?.format === 1 && typeof record.started === 'string' && Array.isArray(record.steps);

@@ -1,15 +1,15 @@
-import { orNull, problem } from '../error.ts';
+import { makeProblem, nullOnDeployError } from '../error.ts';
 import { auditRecord } from '../report/audit-record.ts';
 import type { AuditRecord, RunReport } from '../report/run-report.ts';
 import { redactData } from '../safe-text/redact.ts';
 import type { World } from '../world/world.ts';
-import type { Machines } from './fleet.ts';
-import { GRACE_MS, Grace } from './grace.ts';
-import { learn, type RunOptions, type RunState } from './run-state.ts';
+import type { ClusterMachines } from './fleet.ts';
+import { GRACE_MS, GracePeriod } from './grace.ts';
+import { type RunOptions, type RunState, updateRunState } from './run-state.ts';
 
 /** Returns the report that remains if the runner kills this run before it ends. */
-export function unfinished(report: RunReport, { provenance }: RunOptions, world: World): RunReport {
-  const cutOff = problem({
+export function killedRunReport(report: RunReport, { provenance }: RunOptions, world: World): RunReport {
+  const cutOff = makeProblem({
     code: 'E_CUT_OFF',
     message: 'The run was killed after its first step had started, before it could report its progress.',
     hint: 'Deploy again: the next run checks the cluster and continues.',
@@ -22,9 +22,9 @@ export function unfinished(report: RunReport, { provenance }: RunOptions, world:
  * Writes the audit record (who changed what, when and why) on each machine that the run touched. If one of these is
  * leaving or busy, every locked machine gets the record too. Does nothing if the run changed nothing.
  */
-export async function keepRecord(
+export async function recordRun(
   { desired: { cluster }, provenance, secrets, signal }: RunOptions,
-  machines: Machines,
+  machines: ClusterMachines,
   state: RunState,
   report: () => RunReport,
 ): Promise<{ readonly record?: AuditRecord }> {
@@ -33,8 +33,8 @@ export async function keepRecord(
   if (freed.length === 0 && begun.length === 0) return {};
   const record = redactData(auditRecord(report(), provenance.repository, state.before), secrets);
   // Writing a record needs the machine's lock, so take the locks that this run has just freed.
-  const locking = freed.map(host => orNull(machines.open(host).then(session => session.lock())));
-  await Grace.of(signal).within(GRACE_MS.record, Promise.all(locking));
+  const locking = freed.map(host => nullOnDeployError(machines.open(host).then(session => session.lock())));
+  await GracePeriod.of(signal).within(GRACE_MS.record, Promise.all(locking));
   const stays = (address: string | null): boolean =>
     address !== null && machines.locked.has(address) && cluster.hosts.some(host => host.address === address);
   const isCertain = begun.every(({ step, outcome }) => stays(step.host) && outcome !== 'running');
@@ -43,7 +43,7 @@ export async function keepRecord(
     ...(isCertain ? [] : machines.locked),
     ...freed.map(host => host.address),
   ]);
-  learn(state, { notes: await writeRecord(machines, keepers, record, signal) });
+  updateRunState(state, { notes: await writeAuditRecord(machines, keepers, record, signal) });
   return { record };
 }
 
@@ -51,13 +51,13 @@ export async function keepRecord(
  * Writes the record on these locked machines.
  * @returns a note about those on which that failed; [] if there are none
  */
-export async function writeRecord(
-  machines: Machines,
+export async function writeAuditRecord(
+  machines: ClusterMachines,
   keepers: ReadonlySet<string>,
   record: AuditRecord,
   signal: AbortSignal,
 ): Promise<string[]> {
   const kept = machines.record(keepers, `${JSON.stringify(record)}\n`);
-  const unwritten = (await Grace.of(signal).within(GRACE_MS.record, kept)) ?? [...keepers];
+  const unwritten = (await GracePeriod.of(signal).within(GRACE_MS.record, kept)) ?? [...keepers];
   return unwritten.length === 0 ? [] : [`The record of this run could not be written on ${unwritten.join(', ')}.`];
 }

@@ -1,10 +1,10 @@
 import type { Problem } from '../error.ts';
-import { next } from '../plan/next.ts';
-import { type View, view } from '../world/situation.ts';
+import { decideNext } from '../plan/next.ts';
+import { buildView, type ClusterView } from '../world/situation.ts';
 import type { World } from '../world/world.ts';
 
 /** Remembers the last state of each machine. Without it, a machine that stops answering would seem to need nothing. */
-export class LastSeen {
+export class LastSeenMachines {
   readonly #hosts: Record<string, World['hosts'][string]> = {};
   readonly #answers: Record<string, World['answers'][string]> = {};
 
@@ -17,19 +17,19 @@ export class LastSeen {
   }
 
   /** Returns the declared machines that have answered during this run, and do not now. */
-  silent({ desired, world }: View): readonly string[] {
+  silentMachines({ desired, world }: ClusterView): readonly string[] {
     return desired.hosts
       .map(({ address }) => address)
       .filter(address => world.hosts[address]?.known === false && this.#hosts[address] !== undefined);
   }
 
   /** Returns a problem for each silent machine, unless nothing was left to do when these machines last answered. */
-  missed(v: View): readonly Problem[] {
-    const silent = this.silent(v);
+  silentMachineProblems(v: ClusterView): readonly Problem[] {
+    const silent = this.silentMachines(v);
     if (silent.length === 0) return [];
     const hosts = { ...v.world.hosts, ...this.#hosts };
     const answers = { ...v.world.answers, ...this.#answers };
-    if (next(view({ ...v, world: { ...v.world, hosts, answers } })).kind === 'done') return [];
+    if (decideNext(buildView({ ...v, world: { ...v.world, hosts, answers } })).kind === 'done') return [];
     return silent.map(address => {
       const machine = v.world.hosts[address];
       return {

@@ -1,18 +1,18 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { inOrder } from '#compiler/contract/address.ts';
+import { compareAddresses } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../error.ts';
-import type { Session } from '../machine/session.ts';
+import type { MachineSession } from '../machine/session.ts';
 import type { Plan } from '../plan/plan.ts';
 import { majority } from '../world/gates.ts';
-import { type HostWorld, type Known, known, type LockOwner, type World } from '../world/world.ts';
-import type { Machines } from './fleet.ts';
+import { type Known, known, type LockOwner, type ObservedMachine, type World } from '../world/world.ts';
+import type { ClusterMachines } from './fleet.ts';
 import type { RunOptions } from './run-state.ts';
 
 const PAUSE_MS = 1000;
 
-export interface Lockable {
-  open(host: CompiledHost): Promise<Pick<Session, 'lock'>>;
+export interface LockableMachines {
+  open(host: CompiledHost): Promise<Pick<MachineSession, 'lock'>>;
   /** Releases the machine's lock, held or not. */
   release(address: string): Promise<void>;
 }
@@ -23,7 +23,12 @@ type Locking = Pick<RunOptions, 'onProgress' | 'signal'> & { readonly desired: P
  * Locks the machines that a plan needs, and observes the cluster again under the lock.
  * @throws DeployError as `lockHosts` does
  */
-export async function lock(options: RunOptions, machines: Machines, before: World, plan: Plan): Promise<World> {
+export async function lockAndObserve(
+  options: RunOptions,
+  machines: ClusterMachines,
+  before: World,
+  plan: Plan,
+): Promise<World> {
   const seen = await lockHosts(options, machines, before, plan.hosts);
   const hosts = { ...before.hosts, ...seen };
   return machines.observe({ ...before, hosts }, { machines: [], answers: 'all' });
@@ -41,15 +46,15 @@ export async function lock(options: RunOptions, machines: Machines, before: Worl
  */
 export async function lockHosts(
   { desired: { cluster }, onProgress, signal }: Locking,
-  machines: Lockable,
+  machines: LockableMachines,
   world: World,
   touched: readonly string[],
 ): Promise<World['hosts']> {
-  const { arbiters, rest } = wanted(cluster, world, touched);
+  const { arbiters, rest } = hostsToLock(cluster, world, touched);
   const limitSeconds = cluster.timeouts.lock;
   const end = performance.now() + limitSeconds * 1000;
   for (;;) {
-    const seen: Record<string, Known<HostWorld>> = {};
+    const seen: Record<string, Known<ObservedMachine>> = {};
     let busy: Busy | null = null;
     for (const host of arbiters) busy ??= await lockOne(machines, host, seen);
     busy ??= (await Promise.all(rest.map(host => lockOne(machines, host, seen)))).find(one => one !== null) ?? null;
@@ -57,7 +62,7 @@ export async function lockHosts(
     await Promise.all([...arbiters, ...rest].map(host => machines.release(host.address)));
     const by = busy.owner === null ? 'another run' : `${busy.owner.run} (${busy.owner.actor})`;
     onProgress({ host: busy.host.address, service: null, doing: `waiting for the lock of ${by}` });
-    if (performance.now() >= end || signal.aborted) throw locked(busy, limitSeconds);
+    if (performance.now() >= end || signal.aborted) throw lockedError(busy, limitSeconds);
     // The pause is random, because two runs that gave way to each other must not do so for ever.
     await sleep(PAUSE_MS * (0.5 + Math.random()));
   }
@@ -68,9 +73,9 @@ interface Busy {
   readonly owner: LockOwner | null;
 }
 
-const byAddress = (a: CompiledHost, b: CompiledHost): number => inOrder(a.address, b.address);
+const byAddress = (a: CompiledHost, b: CompiledHost): number => compareAddresses(a.address, b.address);
 
-function wanted(
+function hostsToLock(
   cluster: ClusterJson,
   world: World,
   touched: readonly string[],
@@ -107,9 +112,9 @@ function takesLock({ address, deploy_dir }: CompiledHost, { hosts }: World): boo
 }
 
 async function lockOne(
-  machines: Lockable,
+  machines: LockableMachines,
   host: CompiledHost,
-  seen: Record<string, Known<HostWorld>>,
+  seen: Record<string, Known<ObservedMachine>>,
 ): Promise<Busy | null> {
   const session = await machines.open(host);
   const answer = await session.lock();
@@ -118,7 +123,7 @@ async function lockOne(
   return null;
 }
 
-function locked({ host, owner }: Busy, limitSeconds: number): DeployError {
+function lockedError({ host, owner }: Busy, limitSeconds: number): DeployError {
   const who =
     owner === null
       ? 'another run'

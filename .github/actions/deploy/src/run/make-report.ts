@@ -1,32 +1,36 @@
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { patchAdvice } from '#compiler/releases/advice.ts';
 import type { Problem } from '../error.ts';
-import { declaredMachines } from '../look/machine-states.ts';
+import { declaredMachineStates } from '../look/machine-states.ts';
 import { approvalOf } from '../plan/approval.ts';
-import { impacts } from '../plan/impact.ts';
+import { waveImpacts } from '../plan/impact.ts';
 import { makePlan } from '../plan/plan.ts';
-import { timeline } from '../plan/timeline.ts';
+import { planTimeline } from '../plan/timeline.ts';
 import { plannedStep } from '../report/planned-step.ts';
 import type { HostOutcome, HostReport, RunOutcome, RunReport, StepReport, WaveReport } from '../report/run-report.ts';
-import { sameTexts } from '../report/same-problems.ts';
-import { planNow, rolloutDangers } from '../review/headline.ts';
+import { mergeSentences } from '../report/same-problems.ts';
+import { rolloutDangers, summarizeLivePlan } from '../review/headline.ts';
 import { VERBS } from '../verbs.ts';
 import { isLateBackup } from '../verify/backups.ts';
 import { monitoringRows, proxyRows } from '../verify/tools.ts';
-import { type RowContract, rowContract } from '../world/row-contract.ts';
-import { convergeAll, lookAt, neverRan } from '../world/situation.ts';
-import { failures, RESTARTS, type Step, stepTitle } from '../world/step.ts';
+import { type ExpectedRowChanges, expectedRowChanges } from '../world/row-contract.ts';
+import { FULL_DEPLOY, neverRan, readOnlyView } from '../world/situation.ts';
+import { failuresAmong, RESTART_ACTIONS, type Step, stepTitle } from '../world/step.ts';
 import type { World } from '../world/world.ts';
-import type { Machines } from './fleet.ts';
+import type { ClusterMachines } from './fleet.ts';
 import { withFoldedReadmissions } from './folded-steps.ts';
-import { oldComposeFiles } from './old-compose-files.ts';
+import { oldComposeFileNotes } from './old-compose-files.ts';
 import type { RunOptions, RunState } from './run-state.ts';
 
 /** The options of a run that its report shows. */
-type Asked = Pick<RunOptions, 'desired' | 'mode' | 'provenance' | 'why' | 'counters'> &
+type ReportOptions = Pick<RunOptions, 'desired' | 'mode' | 'provenance' | 'why' | 'counters'> &
   Partial<Pick<RunOptions, 'request'>>;
 
-export function runReport(options: Asked, machines: Pick<Machines, 'unreached'>, whole: RunState): RunReport {
+export function buildRunReport(
+  options: ReportOptions,
+  machines: Pick<ClusterMachines, 'unreached'>,
+  whole: RunState,
+): RunReport {
   const state = withFoldedReadmissions(whole);
   const { cluster } = options.desired;
   const rows = state.world?.cluster.known === true ? state.world.cluster.value : null;
@@ -35,7 +39,7 @@ export function runReport(options: Asked, machines: Pick<Machines, 'unreached'>,
   const proxies = state.world === null ? [] : proxyRows(cluster, state.world);
   const waiting = state.waiting.filter(({ broken }) => broken !== true);
   const steps = state.plan?.waves.flatMap(wave => wave.steps) ?? [];
-  const plan = state.before === null || steps.length === 0 ? null : planNow(cluster, state.before, steps);
+  const plan = state.before === null || steps.length === 0 ? null : summarizeLivePlan(cluster, state.before, steps);
   return {
     format: 1,
     mode: options.mode,
@@ -54,10 +58,10 @@ export function runReport(options: Asked, machines: Pick<Machines, 'unreached'>,
     ...(plan !== null && { headline: plan.headline }),
     ...(plan?.from !== undefined && { from_version: plan.from }),
     ...(VERBS[options.mode].kind === 'observe' &&
-      state.world !== null && { machines: declaredMachines(cluster, state.world, state.thin_tables) }),
+      state.world !== null && { machines: declaredMachineStates(cluster, state.world, state.thin_tables) }),
     waves: waves(options, state),
     rows: contract(cluster, state),
-    timeline: state.plan === null || state.records.length > 0 ? [] : timeline(state.plan.waves),
+    timeline: state.plan === null || state.records.length > 0 ? [] : planTimeline(state.plan.waves),
     hosts: hostReports(options, machines, state),
     steps: stepReports(state),
     elsewhere: elsewhere(options, state),
@@ -65,8 +69,8 @@ export function runReport(options: Asked, machines: Pick<Machines, 'unreached'>,
     problems: [...state.problems, ...failed(state)],
     ...(waiting.length > 0 && { waiting }),
     diagnoses: state.diagnoses,
-    dangers: sameTexts(
-      [...(plan?.dangers ?? []), ...dangers(options, state), ...oldComposeFiles(options, state.before)],
+    dangers: mergeSentences(
+      [...(plan?.dangers ?? []), ...dangers(options, state), ...oldComposeFileNotes(options, state.before)],
       new Set(cluster.hosts.map(({ address }) => address)),
     ),
     advice: [...state.advice, ...(VERBS[options.mode].advises === true ? patchAdvice(cluster.version) : [])],
@@ -83,19 +87,19 @@ export function runReport(options: Asked, machines: Pick<Machines, 'unreached'>,
 
 /** Returns the problems of machines that the run skipped, except those that it has already reported. */
 const failed = ({ problems, waiting }: RunState): Problem[] =>
-  failures(waiting).filter(({ code, host }) => !problems.some(one => one.code === code && one.host === host));
+  failuresAmong(waiting).filter(({ code, host }) => !problems.some(one => one.code === code && one.host === host));
 
 /** For a run that is limited to some hosts or one service, returns the hosts that still differ from cluster.yaml. */
-function elsewhere({ desired, request }: Asked, { world, plan }: RunState): string[] {
+function elsewhere({ desired, request }: ReportOptions, { world, plan }: RunState): string[] {
   const all = request === undefined || (request.hosts === null && request.service === null);
   if (all || request.intent !== 'converge' || world === null || plan === null) return [];
-  const left = makePlan(desired.cluster, world, convergeAll).waves.flatMap(wave => wave.steps);
+  const left = makePlan(desired.cluster, world, FULL_DEPLOY).waves.flatMap(wave => wave.steps);
   return [...new Set(left.flatMap(step => step.host ?? []))];
 }
 
-function waves({ desired }: Asked, { plan }: RunState): WaveReport[] {
+function waves({ desired }: ReportOptions, { plan }: RunState): WaveReport[] {
   if (plan === null) return [];
-  const impact = impacts(desired.cluster, plan);
+  const impact = waveImpacts(desired.cluster, plan);
   return plan.waves.map((wave, at) => ({
     title: wave.title,
     steps: wave.steps.map(plannedStep),
@@ -103,14 +107,14 @@ function waves({ desired }: Asked, { plan }: RunState): WaveReport[] {
   }));
 }
 
-function contract(desired: ClusterJson, { plan, before }: RunState): RowContract | null {
+function contract(desired: ClusterJson, { plan, before }: RunState): ExpectedRowChanges | null {
   if (plan === null || before === null || plan.waves.length === 0) return null;
   // A cluster without a leader has rows too, but they could not be read.
-  const isKnown = before.cluster.known || lookAt(desired, before).frontends.every(neverRan);
-  return isKnown ? rowContract(before, plan.end) : null;
+  const isKnown = before.cluster.known || readOnlyView(desired, before).frontends.every(neverRan);
+  return isKnown ? expectedRowChanges(before, plan.end) : null;
 }
 
-function outcome(options: Asked, state: RunState): RunOutcome {
+function outcome(options: ReportOptions, state: RunState): RunOutcome {
   const { problems, findings, plan, records } = state;
   const verb = VERBS[options.mode];
   if (state.ended !== null && problems.length === 0) return state.ended;
@@ -157,7 +161,7 @@ function stepReport(
   return { title: stepTitle(step), host, service, reason, outcome, started, ended };
 }
 
-function dangers({ mode, desired: { cluster } }: Asked, { plan, before, notes }: RunState): string[] {
+function dangers({ mode, desired: { cluster } }: ReportOptions, { plan, before, notes }: RunState): string[] {
   const steps = plan?.waves.flatMap(wave => wave.steps) ?? [];
   // A run that only observes restarts nothing.
   const rollout =
@@ -172,7 +176,7 @@ function fewReplicas(steps: readonly Step[], world: World | null, desired: Clust
   const rows = world?.cluster.known === true ? world.cluster.value : null;
   const wanted = desired.default_replication_num;
   const hit = steps.some(
-    ({ service, action }) => service?.startsWith('starrocks-be') && (RESTARTS.has(action) || action === 'stop'),
+    ({ service, action }) => service?.startsWith('starrocks-be') && (RESTART_ACTIONS.has(action) || action === 'stop'),
   );
   // Replicas that are only temporarily missing appear in another part of the report.
   if (!hit || rows?.tablets == null || rows.replicas == null || rows.unhealthy_tablets !== 0) return [];
@@ -182,7 +186,11 @@ function fewReplicas(steps: readonly Step[], world: World | null, desired: Clust
   ];
 }
 
-function hostReports(options: Asked, machines: Pick<Machines, 'unreached'>, state: RunState): HostReport[] {
+function hostReports(
+  options: ReportOptions,
+  machines: Pick<ClusterMachines, 'unreached'>,
+  state: RunState,
+): HostReport[] {
   const planned = state.plan?.waves.flatMap(wave => wave.steps) ?? [];
   const declared = options.desired.cluster.hosts;
   const leaving = (state.world?.leaving ?? []).filter(({ address }) =>

@@ -9,7 +9,7 @@ export interface NewPassword {
 }
 
 /** Returns the default environment variable for the new password. */
-export const newVariableOf = (oldVariable: string): string => `${oldVariable}_NEW`;
+export const newPasswordVariable = (oldVariable: string): string => `${oldVariable}_NEW`;
 
 /**
  * Reads the new password as a deploy will read it later.
@@ -18,13 +18,19 @@ export const newVariableOf = (oldVariable: string): string => `${oldVariable}_NE
 export function readNewPassword(value: string | undefined, variable: string): string {
   const password = secretValue(value);
   if (password === '')
-    throw unusable(`${variable} is empty`, `Put the new password into the environment variable ${variable}.`);
+    throw newPasswordError(`${variable} is empty`, `Put the new password into the environment variable ${variable}.`);
   if (/\p{Cc}/u.test(password))
-    throw unusable(`${variable} has several lines or a control character`, 'Give the password alone, on one line.');
+    throw newPasswordError(
+      `${variable} has several lines or a control character`,
+      'Give the password alone, on one line.',
+    );
   if (password.trim() !== password)
-    throw unusable(`${variable} begins or ends with a blank`, 'Remove the blank: other programs may not keep it.');
+    throw newPasswordError(
+      `${variable} begins or ends with a blank`,
+      'Remove the blank: other programs may not keep it.',
+    );
   return password;
 }
 
-export const unusable = (what: string, hint: string): DeployError =>
+export const newPasswordError = (what: string, hint: string): DeployError =>
   new DeployError({ code: 'E_NEW_PASSWORD', message: `The password was not changed: ${what}.`, hint });

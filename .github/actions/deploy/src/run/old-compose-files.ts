@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { addressRange } from '../report/address-range.ts';
+import { addressRangeText } from '../report/address-range.ts';
 import { VERBS } from '../verbs.ts';
 import type { World } from '../world/world.ts';
 import type { RunOptions } from './run-state.ts';
@@ -8,7 +8,7 @@ import type { RunOptions } from './run-state.ts';
  * Returns a note for each Compose file of the hand-made containers that `adopt` takes over: using it would recreate
  * them.
  */
-export function oldComposeFiles(
+export function oldComposeFileNotes(
   { mode, desired }: Pick<RunOptions, 'mode' | 'desired'>,
   before: World | null,
 ): string[] {
@@ -19,5 +19,5 @@ export function oldComposeFiles(
     for (const file of new Set(there))
       if (posix.dirname(file) !== deploy_dir) files.set(file, [...(files.get(file) ?? []), address]);
   }
-  return [...files].map(([file, hosts]) => `${file} on ${addressRange(hosts)} is no longer used: rename it.`);
+  return [...files].map(([file, hosts]) => `${file} on ${addressRangeText(hosts)} is no longer used: rename it.`);
 }

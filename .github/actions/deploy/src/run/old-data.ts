@@ -1,8 +1,8 @@
-import { addressRange } from '../report/address-range.ts';
+import { addressRangeText } from '../report/address-range.ts';
 import type { StepRecord } from './contract.ts';
 
 /** Returns notes on where the old data of moved nodes remains, and how to delete it. This program never deletes it. */
-export function oldData(records: readonly StepRecord[]): string[] {
+export function oldDataNotes(records: readonly StepRecord[]): string[] {
   const hosts = new Map<string, string[]>();
   for (const { step, outcome } of records) {
     for (const operation of outcome === 'done' ? step.operations : []) {
@@ -13,6 +13,6 @@ export function oldData(records: readonly StepRecord[]): string[] {
   }
   return [...hosts].map(
     ([command, on]) =>
-      `The old data stays on ${addressRange(on)}, and nothing uses it. When you no longer want it, delete it there: \`${command}\`.`,
+      `The old data stays on ${addressRangeText(on)}, and nothing uses it. When you no longer want it, delete it there: \`${command}\`.`,
   );
 }

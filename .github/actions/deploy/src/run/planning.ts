@@ -1,20 +1,20 @@
 import type { Problem } from '../error.ts';
 import { withConfDifferences } from '../hand-made/conf-differences.ts';
-import { approvalOf, beyond } from '../plan/approval.ts';
+import { approvalOf, unapprovedSteps } from '../plan/approval.ts';
 import { makePlan, type Plan } from '../plan/plan.ts';
-import { prove } from '../prove/prove.ts';
-import { checkSuccession } from '../repository/provenance.ts';
+import { provePlan } from '../prove/prove.ts';
+import { checkMayReplaceDeployment } from '../repository/provenance.ts';
 import { VERBS } from '../verbs.ts';
 import type { World } from '../world/world.ts';
 import { requestedHosts } from './chosen-hosts.ts';
-import { notApproved } from './not-approved.ts';
+import { notApprovedProblem } from './not-approved.ts';
 import type { RunOptions } from './run-state.ts';
 
 /**
  * Makes the plan for this world.
  * @throws DeployError if a machine has a deployment that this run must not replace
  */
-export async function planFrom(options: RunOptions, world: World): Promise<Plan> {
+export async function checkMarkersAndPlan(options: RunOptions, world: World): Promise<Plan> {
   await checkMarkers(options, world);
   return makePlan(options.desired.cluster, world, options.request);
 }
@@ -26,27 +26,27 @@ async function checkMarkers(options: RunOptions, world: World): Promise<void> {
   for (const { address } of requestedHosts(options)) {
     const answer = world.hosts[address];
     if (answer?.known !== true || answer.value.marker?.cluster !== desired.cluster.cluster) continue;
-    await checkSuccession(clone, provenance, address, answer.value.marker, head);
+    await checkMayReplaceDeployment(clone, provenance, address, answer.value.marker, head);
   }
 }
 
 /** For `adopt`, adds how the conf files of hand-made containers differ. Other runs do not need that. */
-export const asAdopted = ({ mode, desired }: RunOptions, world: World): World =>
+export const withAdoptionFacts = ({ mode, desired }: RunOptions, world: World): World =>
   VERBS[mode].intent === 'adopt' ? withConfDifferences(desired, world) : world;
 
 /** Returns true if main has a newer commit than the one that was approved. */
 export const isSuperseded = ({ approved, desired }: RunOptions, plan: Plan): boolean =>
   approved !== null && approvalOf(desired.cluster, plan).tree !== approved.tree;
 
-export function unapproved({ approved, desired }: RunOptions, { waves }: Plan): Problem | null {
+export function approvalProblem({ approved, desired }: RunOptions, { waves }: Plan): Problem | null {
   if (approved === null) return null;
   const steps = waves.flatMap(wave => wave.steps);
-  const more = beyond(approved, desired.cluster, steps);
-  return more.length === 0 ? null : notApproved(more, approved);
+  const more = unapprovedSteps(approved, desired.cluster, steps);
+  return more.length === 0 ? null : notApprovedProblem(more, approved);
 }
 
-export function unsafe({ desired, request, onProgress }: RunOptions, world: World, plan: Plan): Problem | null {
-  const { extent, problem } = prove(desired.cluster, world, request, plan);
+export function safetyProblem({ desired, request, onProgress }: RunOptions, world: World, plan: Plan): Problem | null {
+  const { extent, problem } = provePlan(desired.cluster, world, request, plan);
   if (extent !== null && problem === null) onProgress({ host: null, service: null, doing: `plan checked: ${extent}` });
   return problem;
 }

@@ -1,16 +1,16 @@
-import { type Problem, problem } from '../error.ts';
-import { accountOf } from '../starrocks/login.ts';
-import { tableOf, WRITE_KINDS } from '../starrocks/row-statements.ts';
+import { makeProblem, type Problem } from '../error.ts';
+import { sqlAccountOf } from '../starrocks/login.ts';
+import { WRITE_KINDS, writeCheckTable } from '../starrocks/row-statements.ts';
 import { type Step, stoppedNodes } from '../world/step.ts';
 import type { World } from '../world/world.ts';
 import { ClientProbes } from './client-probes.ts';
 import type { Fleet } from './contract.ts';
-import type { Machines } from './fleet.ts';
-import { GRACE_MS, Grace } from './grace.ts';
-import { RowWriter, removeLeftRows } from './row-writer.ts';
+import type { ClusterMachines } from './fleet.ts';
+import { GRACE_MS, GracePeriod } from './grace.ts';
+import { dropLeftoverTestRows, RowWriter } from './row-writer.ts';
 import type { RunOptions, RunState } from './run-state.ts';
 
-export interface Clients {
+export interface SimulatedClients {
   /** Absent while no node is changed, and while no FE leads. */
   probes?: Pick<ClientProbes, 'end'>;
   /** Absent unless writes are to be checked. */
@@ -25,14 +25,19 @@ interface Played {
 }
 
 /** Probes the cluster as a client would, unless it is being founded or stopped. */
-export function playClients(options: RunOptions, machines: Machines, clients: Clients, world: World): Played {
+export function startSimulatedClients(
+  options: RunOptions,
+  machines: ClusterMachines,
+  clients: SimulatedClients,
+  world: World,
+): Played {
   const { cluster } = options.desired;
   const leader = world.cluster.known ? world.cluster.value.leader : null;
   if (leader === null || options.request.intent === 'stop') return { fleet: machines, before: async () => false };
   const access = {
     frontends: machines.live.frontends(),
     query_port: cluster.fe_ports.query_port,
-    ...accountOf(cluster, options.password),
+    ...sqlAccountOf(cluster, options.password),
   };
   const probes = new ClientProbes({ ...access, leader, proxies: machines.live.proxies(world.hosts) });
   clients.probes = probes;
@@ -41,7 +46,7 @@ export function playClients(options: RunOptions, machines: Machines, clients: Cl
     if (isBegun || stoppedNodes(steps.flatMap(step => step.operations)).size === 0) return false;
     isBegun = true;
     if (options.checkWrites !== true) {
-      void removeLeftRows(access);
+      void dropLeftoverTestRows(access);
       return false;
     }
     // Create the tables before the first stop: StarRocks may refuse to while a BE is down.
@@ -53,25 +58,25 @@ export function playClients(options: RunOptions, machines: Machines, clients: Cl
       probes,
     });
     clients.rows = rows;
-    await Grace.of(options.signal).within(GRACE_MS.observe, rows.begin());
+    await GracePeriod.of(options.signal).within(GRACE_MS.observe, rows.begin());
     return true;
   };
   return { fleet: probes.watch(machines), before };
 }
 
 /** Seconds to wait for rows that are missing. A cluster that the run could not repair may never show them. */
-const ROWS_S = { changed: 60, failed: 10 } as const;
+const ROW_WAIT_SECONDS = { changed: 60, failed: 10 } as const;
 
-export async function endClients(
+export async function stopSimulatedClients(
   { signal }: Pick<RunOptions, 'signal'>,
-  clients: Clients,
+  clients: SimulatedClients,
   hasFailed: boolean,
 ): Promise<Partial<RunState>> {
   const interruption = clients.probes?.end() ?? null;
   const measured = interruption && { interruption };
   if (clients.rows === undefined) return { ...measured };
-  const limit = hasFailed ? ROWS_S.failed : ROWS_S.changed;
-  const found = await Grace.of(signal).within(GRACE_MS.run, clients.rows.finish(limit * 1000));
+  const limit = hasFailed ? ROW_WAIT_SECONDS.failed : ROW_WAIT_SECONDS.changed;
+  const found = await GracePeriod.of(signal).within(GRACE_MS.run, clients.rows.finish(limit * 1000));
   const rows = found ?? { written: 0, lost: null };
   const { failure } = clients.rows;
   const notes =
@@ -85,8 +90,8 @@ export async function endClients(
 }
 
 const rowsLost = (lost: number, written: number): Problem =>
-  problem({
+  makeProblem({
     code: 'E_ROWS_LOST',
     message: `${lost} of ${written} rows are gone that StarRocks acknowledged while this run changed nodes.`,
-    hint: `Check your own tables for lost rows before you go on. The ids that are left are in ${WRITE_KINDS.map(tableOf).join(' and ')}, until the next run that changes a node.`,
+    hint: `Check your own tables for lost rows before you go on. The ids that are left are in ${WRITE_KINDS.map(writeCheckTable).join(' and ')}, until the next run that changes a node.`,
   });

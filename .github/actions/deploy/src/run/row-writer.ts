@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Sql } from '../starrocks/client.ts';
+import type { SqlConnection } from '../starrocks/client.ts';
 import {
-  countRows,
-  DATABASE,
-  hasRows,
-  ROW_TABLES,
-  type RowLayout,
-  sendRowStatement,
+  countWrittenRows,
+  hasWriteCheckDatabase,
+  sendWriteCheckStatement,
+  WRITE_CHECK_DATABASE,
+  WRITE_CHECK_TABLES,
   WRITE_KINDS,
+  type WriteCheckLayout,
   type WriteKind,
 } from '../starrocks/row-statements.ts';
 import { errorHeadline } from '../starrocks/sql-failure.ts';
@@ -17,12 +17,12 @@ import type { ClientProbes } from './client-probes.ts';
 import {
   type ClientAccess,
   ClientSession,
-  FrontendChoice,
-  STATEMENT_EACH_MS,
+  FrontendFailover,
+  STATEMENT_INTERVAL_MS,
   STATEMENT_LIMIT_MS,
 } from './client-session.ts';
 
-interface WriterOptions extends ClientAccess, RowLayout {
+interface WriterOptions extends ClientAccess, WriteCheckLayout {
   readonly http_port: number;
   /** The probes count each write and each failure. */
   readonly probes: Pick<ClientProbes, 'isAway' | 'measure'>;
@@ -35,7 +35,7 @@ interface WriterOptions extends ClientAccess, RowLayout {
 export class RowWriter {
   readonly #options: WriterOptions;
   readonly #session: ClientSession;
-  readonly #loadsAt: FrontendChoice;
+  readonly #loadsAt: FrontendFailover;
   readonly #acknowledged: Record<WriteKind, number> = { inserts: 0, loads: 0 };
   readonly #running = new Map<WriteKind, Promise<void>>();
   #timer: NodeJS.Timeout | undefined;
@@ -46,7 +46,7 @@ export class RowWriter {
     const isAway = (fe: string): boolean => options.probes.isAway(fe);
     this.#options = options;
     this.#session = new ClientSession(options, isAway);
-    this.#loadsAt = new FrontendChoice(options.frontends, isAway);
+    this.#loadsAt = new FrontendFailover(options.frontends, isAway);
   }
 
   /** Why the last attempt failed, as a clause. */
@@ -58,7 +58,7 @@ export class RowWriter {
   begin(): Promise<void> {
     this.#timer = setInterval(() => {
       for (const kind of WRITE_KINDS) void this.#next(kind);
-    }, STATEMENT_EACH_MS).unref();
+    }, STATEMENT_INTERVAL_MS).unref();
     return this.#next('inserts');
   }
 
@@ -79,16 +79,16 @@ export class RowWriter {
     else this.#failure = failure;
   }
 
-  async #makeTables(sql: Sql): Promise<void> {
+  async #makeTables(sql: SqlConnection): Promise<void> {
     const { user, replicas, backends } = this.#options;
     // A killed run may have left its tables behind.
-    await sendRowStatement(sql, { kind: 'dropRows' }, user);
-    await sendRowStatement(sql, { kind: 'createRows', replicas, backends }, user);
+    await sendWriteCheckStatement(sql, { kind: 'dropRows' }, user);
+    await sendWriteCheckStatement(sql, { kind: 'createRows', replicas, backends }, user);
     this.#hasTables = true;
   }
 
   #insert(number: number): Promise<void> {
-    return this.#session.ask(sql => sendRowStatement(sql, { kind: 'writeRow', number }, this.#options.user));
+    return this.#session.ask(sql => sendWriteCheckStatement(sql, { kind: 'writeRow', number }, this.#options.user));
   }
 
   /** The connection to the BE goes through the FE's machine, which can reach every BE. */
@@ -98,7 +98,14 @@ export class RowWriter {
       return { host, port, stream: await forward(host, port), forward };
     });
     const signal = AbortSignal.timeout(STATEMENT_LIMIT_MS);
-    const load = { database: DATABASE, table: ROW_TABLES.loads, rows: `${number}\n`, user, password, signal };
+    const load = {
+      database: WRITE_CHECK_DATABASE,
+      table: WRITE_CHECK_TABLES.loads,
+      rows: `${number}\n`,
+      user,
+      password,
+      signal,
+    };
     await streamLoad(fe, forward, load).catch(error => {
       this.#loadsAt.leave();
       throw signal.aborted ? new Error(`The load got no answer within ${STATEMENT_LIMIT_MS / 1000} s`) : error;
@@ -118,21 +125,22 @@ export class RowWriter {
     let found: number | null = written === 0 ? 0 : null;
     while (found !== written && performance.now() < end) {
       found = (await this.#ask(sql => this.#count(sql))) ?? found;
-      if (found !== written) await sleep(STATEMENT_EACH_MS, undefined, { ref: false });
+      if (found !== written) await sleep(STATEMENT_INTERVAL_MS, undefined, { ref: false });
     }
-    if (found === written) await this.#ask(sql => sendRowStatement(sql, { kind: 'dropRows' }, this.#options.user));
+    if (found === written)
+      await this.#ask(sql => sendWriteCheckStatement(sql, { kind: 'dropRows' }, this.#options.user));
     this.#session.close();
     return { written, lost: found === null ? null : written - found };
   }
 
-  async #count(sql: Sql): Promise<number> {
+  async #count(sql: SqlConnection): Promise<number> {
     let found = 0;
-    for (const kind of WRITE_KINDS) found += await countRows(sql, kind, this.#acknowledged[kind]);
+    for (const kind of WRITE_KINDS) found += await countWrittenRows(sql, kind, this.#acknowledged[kind]);
     return found;
   }
 
   /** @returns null if that failed */
-  #ask<T>(work: (sql: Sql) => Promise<T>): Promise<T | null> {
+  #ask<T>(work: (sql: SqlConnection) => Promise<T>): Promise<T | null> {
     return this.#session.ask(work).catch(error => {
       this.#failure = errorHeadline(error);
       return null;
@@ -141,11 +149,11 @@ export class RowWriter {
 }
 
 /** Removes the rows that a killed run has left, if there are any. If this fails, the next run tries it again. */
-export async function removeLeftRows(access: ClientAccess): Promise<void> {
+export async function dropLeftoverTestRows(access: ClientAccess): Promise<void> {
   const session = new ClientSession(access, () => false);
   await session
     .ask(async sql => {
-      if (await hasRows(sql)) await sendRowStatement(sql, { kind: 'dropRows' }, access.user);
+      if (await hasWriteCheckDatabase(sql)) await sendWriteCheckStatement(sql, { kind: 'dropRows' }, access.user);
     })
     .catch(() => undefined);
   session.close();

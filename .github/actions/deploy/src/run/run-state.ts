@@ -3,14 +3,14 @@ import type { Diagnosis } from '../diagnose/diagnosis.ts';
 import type { Problem } from '../error.ts';
 import type { Approval } from '../plan/approval.ts';
 import type { Plan } from '../plan/plan.ts';
-import type { LogText, RunOutcome, RunReport } from '../report/run-report.ts';
-import type { OtherBackups } from '../repository/other-backups.ts';
-import type { ThinTables } from '../starrocks/cluster-seen.ts';
+import type { FetchedLog, RunOutcome, RunReport } from '../report/run-report.ts';
+import type { OtherClusterBackups } from '../repository/other-backups.ts';
+import type { LowReplicaTables } from '../starrocks/cluster-seen.ts';
 import type { Verb } from '../verbs.ts';
 import type { Deviation } from '../verify/deviation.ts';
-import type { Interruption } from '../verify/interruption.ts';
-import type { Request } from '../world/situation.ts';
-import type { Postponed } from '../world/step.ts';
+import type { ClientInterruption } from '../verify/interruption.ts';
+import type { RunRequest } from '../world/situation.ts';
+import type { PostponedChange } from '../world/step.ts';
 import type { Known, World } from '../world/world.ts';
 import type { OnProgress, StepRecord } from './contract.ts';
 import type { MachinesOptions } from './fleet.ts';
@@ -23,7 +23,7 @@ export interface RunOptions extends MachinesOptions {
   readonly clone: string;
   /** Returns the newest commit of main; null if it cannot be read. */
   readonly headOfMain: () => Promise<string | null>;
-  readonly request: Request;
+  readonly request: RunRequest;
   /** The steps that this run may do; null allows every step that is necessary. */
   readonly approved: Approval | null;
   readonly why: string | null;
@@ -36,7 +36,7 @@ export interface RunOptions extends MachinesOptions {
   /** `backup` and `restore`: only these databases, whatever cluster.yaml chooses. */
   readonly databases?: readonly string[];
   /** `restore`: the backups of another cluster, to read instead of those in cluster.yaml. */
-  readonly source?: OtherBackups;
+  readonly source?: OtherClusterBackups;
   readonly counters?: () => Readonly<Record<string, number>>;
 }
 
@@ -53,14 +53,14 @@ export interface RunState {
   freed: readonly CompiledHost[];
   problems: readonly Problem[];
   /** Changes that are left for a later run, each with the reason and with what would allow it. */
-  waiting: readonly Postponed[];
+  waiting: readonly PostponedChange[];
   findings: readonly Deviation[];
   /** Absent unless the run only observes. */
-  thin_tables?: Known<ThinTables>;
+  thin_tables?: Known<LowReplicaTables>;
   diagnoses: readonly Diagnosis[];
-  logs: readonly LogText[];
+  logs: readonly FetchedLog[];
   /** Absent if this run stopped and started no node. */
-  interruption?: Interruption;
+  interruption?: ClientInterruption;
   /** Sentences for the reader of the report. */
   notes: readonly string[];
   /** Sentences about things that are not urgent. */
@@ -69,13 +69,16 @@ export interface RunState {
   ended: RunOutcome | null;
 }
 
-export const newState = (): RunState => ({
+export const newRunState = (): RunState => ({
   ...{ started: new Date(), before: null, world: null, plan: null, records: [], freed: [], problems: [], waiting: [] },
   ...{ findings: [], diagnoses: [], logs: [], notes: [], advice: [], ended: null },
 });
 
 /** Merges new results into the state. Problems, notes and records are appended; other fields are replaced. */
-export function learn(state: RunState, { problems = [], notes = [], records = [], ...news }: Partial<RunState>): void {
+export function updateRunState(
+  state: RunState,
+  { problems = [], notes = [], records = [], ...news }: Partial<RunState>,
+): void {
   Object.assign(state, news);
   state.problems = [...state.problems, ...problems];
   state.notes = [...state.notes, ...notes];

@@ -1,23 +1,23 @@
 import { readFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { hostKeysFor } from '../diagnose/host-keys.ts';
+import { parseClusterKnownHosts } from '../diagnose/host-keys.ts';
 import { DeployError } from '../error.ts';
 import type { Env } from '../github/client.ts';
-import { listedIn } from '../listed-in.ts';
-import { type Desired, readDesired } from '../repository/desired.ts';
-import { checkFreshness } from '../repository/freshness.ts';
+import { splitList } from '../listed-in.ts';
+import { type DesiredState, readDesiredState } from '../repository/desired.ts';
+import { assertGeneratedIsFresh } from '../repository/freshness.ts';
 import { maskedValues } from '../repository/masked-values.ts';
-import { otherBackups } from '../repository/other-backups.ts';
-import { headOfMain, provenance } from '../repository/provenance.ts';
+import { parseOtherClusterBackups } from '../repository/other-backups.ts';
+import { headOfMain, readProvenance } from '../repository/provenance.ts';
 import { secretValue } from '../repository/secret-value.ts';
-import { serviceSecrets } from '../repository/service-secrets.ts';
-import { counting } from '../ssh/counters.ts';
-import { type Credentials, keyringOf } from '../ssh/credentials.ts';
+import { readServiceSecrets } from '../repository/service-secrets.ts';
+import { newSshCounters } from '../ssh/counters.ts';
+import { keyringOf, type SshCredentials } from '../ssh/credentials.ts';
 import { VERBS, type Verb } from '../verbs.ts';
-import { containersOf, isTool } from '../world/place.ts';
-import type { Request } from '../world/situation.ts';
-import { readApproval } from './approval-text.ts';
+import { allServicesOf, isTool } from '../world/place.ts';
+import type { RunRequest } from '../world/situation.ts';
+import { decodeApproval } from './approval-text.ts';
 import { chosenHosts } from './chosen-hosts.ts';
 import type { OnProgress } from './contract.ts';
 import type { RunOptions } from './run-state.ts';
@@ -29,7 +29,7 @@ export interface RunInput {
   /** The cluster file that `generated` must match; null if there is none (a copied folder). */
   readonly clusterFile: string | null;
   readonly knownHosts: string;
-  readonly credentials: Credentials;
+  readonly credentials: SshCredentials;
   /** null: read it from the environment variable that cluster.yaml names. Ignored if cluster.yaml names none. */
   readonly password: string | null;
   /** A token for GitHub's API, in a workflow. */
@@ -57,41 +57,41 @@ export interface RunInput {
 }
 
 /** Reads everything that a run needs, and checks it. @throws DeployError for a problem that a person must fix first */
-export async function prepare(
+export async function prepareRun(
   input: RunInput,
   env: Env,
   onProgress: OnProgress,
   signal: AbortSignal,
 ): Promise<RunOptions> {
-  const desired = withTimeouts(await readDesired(input.generated), input.timeouts);
-  if (input.clusterFile !== null) await checkFreshness(input.clusterFile, input.generated);
+  const desired = withTimeouts(await readDesiredState(input.generated), input.timeouts);
+  if (input.clusterFile !== null) await assertGeneratedIsFresh(input.clusterFile, input.generated);
   const { credentials } = input;
   // Check the key here, because otherwise every machine would report the same error.
   const { keys } = keyringOf(credentials);
   const clone = dirname(resolve(input.generated));
   const password = passwordOf(desired.cluster, input.password, env);
-  const source = input.mode === 'restore' ? otherBackups(input.from ?? '', desired.cluster, env) : null;
-  const service_secrets = source === null ? serviceSecrets(desired.cluster, input, env) : {};
+  const source = input.mode === 'restore' ? parseOtherClusterBackups(input.from ?? '', desired.cluster, env) : null;
+  const service_secrets = source === null ? readServiceSecrets(desired.cluster, input, env) : {};
   const databases = databasesOf(input);
-  const counters = counting();
+  const counters = newSshCounters();
   const files = [input.generated, ...(input.clusterFile === null ? [] : [input.clusterFile])].map(file =>
     resolve(file),
   );
   return {
     mode: input.mode,
     desired,
-    provenance: await provenance(clone, env, files),
+    provenance: await readProvenance(clone, env, files),
     generated: input.generated,
     clone,
     headOfMain: () => headOfMain(clone, env, input.token),
     request: requestOf(input, desired),
-    approved: readApproval(input.approved),
-    why: reasonOf(input, env),
+    approved: decodeApproval(input.approved),
+    why: runReason(input, env),
     dryRun: input.dryRun,
     checkWrites: input.checkWrites,
     connection: {
       credentials,
-      knownHosts: hostKeysFor(desired.cluster, await readFile(input.knownHosts, 'utf8').catch(() => '')),
+      knownHosts: parseClusterKnownHosts(desired.cluster, await readFile(input.knownHosts, 'utf8').catch(() => '')),
       counters,
       signal,
     },
@@ -116,11 +116,11 @@ export async function prepare(
 }
 
 /** Prepares a run that sends no SQL, and so needs no password, and that shows no progress. */
-export const prepareWithoutSql = (input: RunInput, env: Env): Promise<RunOptions> =>
-  prepare({ ...input, password: '' }, env, () => undefined, new AbortController().signal);
+export const prepareRunWithoutSql = (input: RunInput, env: Env): Promise<RunOptions> =>
+  prepareRun({ ...input, password: '' }, env, () => undefined, new AbortController().signal);
 
 function databasesOf({ mode, databases = '' }: RunInput): string[] {
-  const names = listedIn(databases);
+  const names = splitList(databases);
   if (names.length === 0 || VERBS[mode].usesBucket) return names;
   throw new DeployError({
     code: 'E_INPUT',
@@ -132,9 +132,9 @@ function databasesOf({ mode, databases = '' }: RunInput): string[] {
 const DAY = 86_400;
 
 /** Replaces limits of cluster.yaml with those of this run. @throws DeployError E_INPUT */
-function withTimeouts({ cluster, ...rest }: Desired, wanted: string): Desired {
+function withTimeouts({ cluster, ...rest }: DesiredState, wanted: string): DesiredState {
   const names = Object.keys(cluster.timeouts);
-  const limits = listedIn(wanted).map((limit): [string, number] => {
+  const limits = splitList(wanted).map((limit): [string, number] => {
     const [, name = '', seconds = ''] = /^([a-z_]+)=(\d{1,5})$/.exec(limit) ?? [];
     // With 0, a run does not wait for the lock of another run.
     const fewest = name === 'lock' ? 0 : 1;
@@ -170,7 +170,7 @@ function passwordOf(cluster: ClusterJson, given: string | null, env: Env): strin
   });
 }
 
-function requestOf({ mode, hosts, service, before = '' }: RunInput, { cluster }: Desired): Request {
+function requestOf({ mode, hosts, service, before = '' }: RunInput, { cluster }: DesiredState): RunRequest {
   const { intent } = VERBS[mode];
   // A host to drop is no longer in cluster.yaml.
   if (intent !== 'drop') chosenHosts(cluster, hosts);
@@ -189,7 +189,7 @@ function requestOf({ mode, hosts, service, before = '' }: RunInput, { cluster }:
 
 function serviceOf(wanted: string, { hosts }: ClusterJson): ServiceName | null {
   if (wanted === '') return null;
-  const names = [...new Set(hosts.flatMap(containersOf).map(one => one.name))];
+  const names = [...new Set(hosts.flatMap(allServicesOf).map(one => one.name))];
   const service = names.find(name => name === wanted);
   if (service !== undefined) return service;
   throw new DeployError({
@@ -200,7 +200,7 @@ function serviceOf(wanted: string, { hosts }: ClusterJson): ServiceName | null {
 }
 
 /** Returns the reason for this run; null if it needs none. @throws DeployError E_NO_REASON */
-export function reasonOf({ mode, reason, dryRun, approved }: RunInput, env: Env): string | null {
+export function runReason({ mode, reason, dryRun, approved }: RunInput, env: Env): string | null {
   const why = reason.trim();
   if (why !== '') return why;
   // The commit explains a deploy of main. A run without an approval that a person starts in a workflow is a repair.

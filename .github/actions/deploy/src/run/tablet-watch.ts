@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { enumerated, plural, someNames } from '#compiler/diagnostics/counted.ts';
+import { abbreviateList, joinWithAnd, plural } from '#compiler/diagnostics/counted.ts';
 import type { Problem } from '../error.ts';
 import { groupBy } from '../group-by.ts';
-import type { View } from '../world/situation.ts';
+import type { ClusterView } from '../world/situation.ts';
 import type { Step } from '../world/step.ts';
-import { losingMajority, type UnhealthyTablet } from '../world/unhealthy-tablets.ts';
+import { tabletsLosingMajority, type UnhealthyTablet } from '../world/unhealthy-tablets.ts';
 import { type Known, unknown } from '../world/world.ts';
 import type { RunPolicy } from './contract.ts';
 
@@ -35,7 +35,7 @@ export class TabletWatch {
    * Returns `shop.orders lags by 12 versions (shrinking)` or `shop.orders waits for new replicas`; '' if the leader
    * does not answer.
    */
-  async describe(v: View): Promise<string> {
+  async describe(v: ClusterView): Promise<string> {
     const { describeEveryMs = 5000 } = this.#options;
     if (this.#last === null || performance.now() - this.#last.at >= describeEveryMs) {
       const found = await this.#read(v);
@@ -45,13 +45,13 @@ export class TabletWatch {
   }
 
   /** Adds the state of the tablets, and advice, to the problem of a wait for them. */
-  async explain(problem: Problem, v: View): Promise<Problem> {
+  async explain(problem: Problem, v: ClusterView): Promise<Problem> {
     const { tablets = [], text = '' } = this.#last ?? {};
     const error = v.rows?.leader == null ? null : await this.#options.cloneError(v.rows.leader);
     const lagging = [...new Set(tablets.filter(one => one.versions_behind > 0).map(({ table }) => table))];
     const help =
       lagging.length > 0
-        ? `New writes can leave a repaired replica behind again. Pause the loads into ${someNames(lagging, TABLES_SHOWN)} until \`SHOW PROC '/statistic'\` shows no unhealthy tablet, then deploy again.`
+        ? `New writes can leave a repaired replica behind again. Pause the loads into ${abbreviateList(lagging, TABLES_SHOWN)} until \`SHOW PROC '/statistic'\` shows no unhealthy tablet, then deploy again.`
         : problem.hint;
     return {
       ...problem,
@@ -65,7 +65,7 @@ export class TabletWatch {
    * run.
    * @returns true if it has waited, because the cluster may have changed; a problem if the steps may not begin
    */
-  readonly before = async (steps: readonly Step[], v: View): Promise<boolean | Problem> => {
+  readonly before = async (steps: readonly Step[], v: ClusterView): Promise<boolean | Problem> => {
     const { onProgress, limitMs, pollMs = 1000 } = this.#options;
     const keys = [
       ...new Set(
@@ -74,7 +74,7 @@ export class TabletWatch {
     ];
     if (keys.length === 0) return false;
     const found = v.desired.allow_outage || (v.rows?.unhealthy_tablets ?? 0) === 0 ? null : await this.#read(v);
-    const losing = found?.known === true ? losingMajority(v, keys, found.value) : [];
+    const losing = found?.known === true ? tabletsLosingMajority(v, keys, found.value) : [];
     if (found?.known !== false && losing.length === 0) {
       this.#held = null;
       this.#last = null;
@@ -91,13 +91,13 @@ export class TabletWatch {
     onProgress({
       host: null,
       service: null,
-      doing: `waiting until ${enumerated(keys)} may stop: ${this.#last?.text || why}`,
+      doing: `waiting until ${joinWithAnd(keys)} may stop: ${this.#last?.text || why}`,
     });
     await sleep(pollMs);
     return true;
   };
 
-  async #read({ rows }: View): Promise<Known<readonly UnhealthyTablet[]>> {
+  async #read({ rows }: ClusterView): Promise<Known<readonly UnhealthyTablet[]>> {
     return rows?.leader == null ? unknown('no leader answers') : this.#options.tablets(rows.leader);
   }
 
@@ -124,13 +124,13 @@ function lagText(now: readonly UnhealthyTablet[], before: readonly UnhealthyTabl
     const trend = was === null ? '' : ` (${lag < was ? 'shrinking' : lag > was ? 'growing' : 'unchanged'})`;
     return `${table} lags by ${plural(lag, 'version')}${trend}`;
   });
-  return someNames(clauses, TABLES_SHOWN);
+  return abbreviateList(clauses, TABLES_SHOWN);
 }
 
 const notStopped = (keys: readonly string[], why: string, seconds: number): Problem => ({
   code: 'E_NOT_READY',
   host: null,
   step: 'wait',
-  message: `Timed out after ${seconds} s waiting until ${enumerated(keys)} may stop: ${why}.`,
+  message: `Timed out after ${seconds} s waiting until ${joinWithAnd(keys)} may stop: ${why}.`,
   hint: 'Give these tables as many working BEs as they have replicas, or write `allow_outage: true` into cluster.yaml if their writes may fail for now.',
 });

@@ -5,7 +5,7 @@ import type { OnProgress } from './contract.ts';
  * Returns a progress callback that adds to each event the time at which its activity began. A run waits for only one
  * thing at a time, so a wait ends when the next one begins, or when the cluster is observed again.
  */
-export function telling(view: ProgressView): OnProgress {
+export function trackProgress(view: ProgressView): OnProgress {
   const since = new Map<string, { doing: string; at: number }>();
   const end = (name: string, service: string | null): void => {
     since.delete(name);
@@ -13,9 +13,9 @@ export function telling(view: ProgressView): OnProgress {
   };
   return ({ host, service, doing }) => {
     const name = host ?? 'cluster';
-    if (doing?.startsWith(WAITING) === true || (host === null && doing === null)) {
+    if (doing?.startsWith(WAITING_PREFIX) === true || (host === null && doing === null)) {
       for (const [other, { doing: was }] of [...since])
-        if (other !== name && was !== doing && was.startsWith(WAITING)) end(other, null);
+        if (other !== name && was !== doing && was.startsWith(WAITING_PREFIX)) end(other, null);
     }
     if (doing === null) return end(name, service);
     const before = since.get(name);
@@ -26,4 +26,4 @@ export function telling(view: ProgressView): OnProgress {
 }
 
 /** The progress text of every wait begins with this. */
-export const WAITING = 'waiting ';
+export const WAITING_PREFIX = 'waiting ';

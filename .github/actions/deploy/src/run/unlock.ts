@@ -1,9 +1,9 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
-import { quote } from '../ssh/quote.ts';
+import { shellQuote } from '../ssh/quote.ts';
 import type { LockOwner, World } from '../world/world.ts';
 import { requestedHosts } from './chosen-hosts.ts';
-import type { Machines } from './fleet.ts';
+import type { ClusterMachines } from './fleet.ts';
 import type { RunOptions, RunState } from './run-state.ts';
 import unlockScript from './unlock.sh';
 
@@ -13,9 +13,9 @@ type LockState = 'free' | 'alive' | 'left' | 'freed' | 'stuck';
 /**
  * Reports who holds the locks, and frees those of dead runs. A lock that stays held is a problem, except in a dry run.
  */
-export async function unlock(
+export async function freeDeadLocks(
   options: RunOptions,
-  machines: Machines,
+  machines: ClusterMachines,
   { hosts }: World,
 ): Promise<Pick<RunState, 'freed' | 'notes' | 'problems' | 'ended'>> {
   const { dryRun } = options;
@@ -23,12 +23,14 @@ export async function unlock(
     const answer = hosts[host.address];
     return answer?.known !== true || answer.value.lock === null ? [] : [{ host, owner: answer.value.lock }];
   });
-  const answers = await Promise.all(locked.map(async one => ({ ...one, ...(await ask(machines, one.host, dryRun)) })));
+  const answers = await Promise.all(
+    locked.map(async one => ({ ...one, ...(await runUnlockScript(machines, one.host, dryRun)) })),
+  );
   const notes = locked.length === 0 ? ['No machine is locked.'] : [];
   const problems: Problem[] = [];
   for (const { host, owner, state, processes } of answers) {
     const { address } = host;
-    const message = sentence(address, state, who(owner), processes.join(', '));
+    const message = lockStateText(address, state, ownerText(owner), processes.join(', '));
     if (dryRun || (state !== 'alive' && state !== 'stuck')) notes.push(message);
     else problems.push({ code: 'E_LOCKED', host: address, step: 'unlock', message, hint: HINTS[state] });
   }
@@ -43,8 +45,8 @@ interface Answer {
   readonly processes: readonly string[];
 }
 
-async function ask(machines: Machines, host: CompiledHost, dryRun: boolean): Promise<Answer> {
-  const words = ['sh', '-c', quote(unlockScript), 'sh', quote(host.deploy_dir), dryRun ? 'look' : 'free'];
+async function runUnlockScript(machines: ClusterMachines, host: CompiledHost, dryRun: boolean): Promise<Answer> {
+  const words = ['sh', '-c', shellQuote(unlockScript), 'sh', shellQuote(host.deploy_dir), dryRun ? 'look' : 'free'];
   const { stdout } = await machines.connections.exec(host, words.join(' '));
   const lines = (stdout.split('\nstarrocks-ha unlock\n')[1] ?? '').split('\n');
   const said = lines.find(line => line.startsWith('state '))?.slice('state '.length);
@@ -58,7 +60,7 @@ async function ask(machines: Machines, host: CompiledHost, dryRun: boolean): Pro
 
 const STATES: readonly LockState[] = ['free', 'alive', 'left', 'freed', 'stuck'];
 
-const who = (owner: LockOwner): string =>
+const ownerText = (owner: LockOwner): string =>
   owner.run ? `${owner.run} (${owner.actor || 'somebody'}, since ${owner.since})` : 'an unknown program';
 
 const HINTS = {
@@ -66,7 +68,7 @@ const HINTS = {
   stuck: 'Log in to the machine and check what that process waits for.',
 };
 
-function sentence(address: string, state: LockState, by: string, processes: string): string {
+function lockStateText(address: string, state: LockState, by: string, processes: string): string {
   switch (state) {
     case 'free':
       return `The lock of ${address} is free again.`;

@@ -1,22 +1,22 @@
 import { DeployError, type Problem } from '../error.ts';
-import { beyond } from '../plan/approval.ts';
-import { refuseStep } from '../plan/refuse-step.ts';
+import { unapprovedSteps } from '../plan/approval.ts';
+import { whyStepMustNotStart } from '../plan/refuse-step.ts';
 import { isRepeatable, type Operation, operationText, rememberOperation } from '../world/operation.ts';
-import { type GrowingMemory, startTime, type View } from '../world/situation.ts';
+import { type ClusterView, type MutableRunMemory, rowStartTime } from '../world/situation.ts';
 import { type Step, stepTitle } from '../world/step.ts';
 import { nodeKey } from '../world/world.ts';
 import { cancelledBefore } from './cancelled.ts';
-import type { Fleet, RunPolicy, StepOutcome, StepRecord } from './contract.ts';
-import { GRACE_MS, Grace } from './grace.ts';
-import { notApproved } from './not-approved.ts';
+import type { Fleet, RunPolicy, StepRecord, StepRecordOutcome } from './contract.ts';
+import { GRACE_MS, GracePeriod } from './grace.ts';
+import { notApprovedProblem } from './not-approved.ts';
 
 interface Wave {
   readonly steps: readonly Step[];
   /** Built from the world that was read right before the wave. */
-  readonly v: View;
+  readonly v: ClusterView;
   readonly fleet: Fleet;
   /** The steps add their effects to this. */
-  readonly memory: GrowingMemory;
+  readonly memory: MutableRunMemory;
   /** The steps add their outcomes to this. */
   readonly records: StepRecord[];
   readonly policy: RunPolicy;
@@ -26,11 +26,11 @@ interface Wave {
 export async function runWave({ steps, v, fleet, memory, records, policy }: Wave): Promise<Problem[]> {
   const { approved, onProgress, signal } = policy;
   const problems: Problem[] = [];
-  const grace = Grace.of(signal);
-  const more = approved === null ? [] : beyond(approved, v.desired, steps);
-  if (approved !== null && more.length > 0) return [notApproved(more, approved)];
+  const grace = GracePeriod.of(signal);
+  const more = approved === null ? [] : unapprovedSteps(approved, v.desired, steps);
+  if (approved !== null && more.length > 0) return [notApprovedProblem(more, approved)];
   for (const step of steps) {
-    const refusal = refuseStep(step, v, fleet.locked);
+    const refusal = whyStepMustNotStart(step, v, fleet.locked);
     if (refusal !== null) return [refusal];
   }
   // A machine runs its steps one by one, in the planner's order: FEs first, because other machines wait for them.
@@ -55,7 +55,7 @@ export async function runWave({ steps, v, fleet, memory, records, policy }: Wave
     return { title, step, outcome, started, ended: outcome === 'running' ? null : Date.now() };
   }
 
-  async function runStep(step: Step): Promise<StepOutcome> {
+  async function runStep(step: Step): Promise<StepRecordOutcome> {
     let begun = false;
     const last = step.operations.findLast(({ kind }) => kind !== 'sql');
     for (const operation of step.operations) {
@@ -88,7 +88,7 @@ export async function runWave({ steps, v, fleet, memory, records, policy }: Wave
     if (operation.kind !== 'activate' && operation.kind !== 'restart') return;
     const key = nodeKey(operation.host, operation.service);
     const node = [...v.frontends, ...v.backends].find(one => one.key === key);
-    memory.started[key] = { start_time: node?.row?.alive === true ? startTime(node.row) : null };
+    memory.started[key] = { start_time: node?.row?.alive === true ? rowStartTime(node.row) : null };
   }
 }
 

@@ -2,7 +2,10 @@ import { causeText, type Diagnosis } from '../diagnose/diagnosis.ts';
 import type { Deviation } from '../verify/deviation.ts';
 
 /** Replaces the generic hint of a dead or silent node with its diagnosed cause and fix. */
-export const withCauses = (findings: readonly Deviation[], diagnoses: readonly Diagnosis[]): readonly Deviation[] =>
+export const withDiagnosedCauses = (
+  findings: readonly Deviation[],
+  diagnoses: readonly Diagnosis[],
+): readonly Deviation[] =>
   findings.map(one => {
     const [host] = one.node?.split('/') ?? [];
     const found = diagnoses.find(({ node }) => node === one.node || node === host);

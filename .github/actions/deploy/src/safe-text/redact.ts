@@ -1,6 +1,6 @@
 import { passwordHash } from './password-hash.ts';
 
-const mask = '***';
+const MASK = '***';
 
 /**
  * Base64 of a longer text, such as `root:secret` in a Basic header, can hold the secret in three forms, because groups
@@ -19,7 +19,7 @@ function base64Forms(secret: string): string[] {
   });
 }
 
-function forms(secret: string): string[] {
+function encodedForms(secret: string): string[] {
   const url = encodeURIComponent(secret);
   const base64 = Buffer.from(secret).toString('base64');
   const lines = secret.includes('\n') ? secret.split(/\r?\n/).filter(line => line.length >= 16) : [];
@@ -42,22 +42,22 @@ function forms(secret: string): string[] {
 }
 
 /** Masks every secret: as it is, escaped in JSON or SQL, URL-encoded, in base64, hashed, and line by line. */
-export const redact = (text: string, secrets: readonly string[]): string => redactor(secrets)(text);
+export const redactText = (text: string, secrets: readonly string[]): string => createRedactor(secrets)(text);
 
 /** Returns a function that masks the secrets as `redactText` does, for use on many texts. */
-export function redactor(secrets: readonly string[]): (text: string) => string {
-  const all = [...new Set(secrets.flatMap(forms))].filter(form => form !== '');
+export function createRedactor(secrets: readonly string[]): (text: string) => string {
+  const all = [...new Set(secrets.flatMap(encodedForms))].filter(form => form !== '');
   if (all.length === 0) return text => text;
   // Longest first: a short form must not replace a part of a longer one and leave the rest visible.
   const pattern = all.sort((a, b) => b.length - a.length).map(form => form.replace(/[\\^$.*+?()[\]{}|/-]/g, '\\$&'));
   const secret = new RegExp(pattern.join('|'), 'g');
-  return text => text.replace(secret, mask);
+  return text => text.replace(secret, MASK);
 }
 
 /** Masks every secret in all strings of the data. Call it before rendering, because escaped text can hide a secret. */
 export function redactData<T>(data: T, secrets: readonly string[]): T;
 export function redactData(data: unknown, secrets: readonly string[]): unknown {
-  const masked = redactor(secrets);
+  const masked = createRedactor(secrets);
   const walk = (value: unknown): unknown => {
     if (typeof value === 'string') return masked(value);
     if (Array.isArray(value)) return value.map(walk);

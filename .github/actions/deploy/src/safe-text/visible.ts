@@ -1,25 +1,25 @@
 /** Control characters, and characters that change the text direction or have no width: all can mislead a reader. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
-const invisible = /[\u0000-\u001f\u007f-\u009f\u200b-\u200f\u2028-\u202e\u2060-\u2069\ufeff]/g;
+const INVISIBLE_CHARACTER = /[\u0000-\u001f\u007f-\u009f\u200b-\u200f\u2028-\u202e\u2060-\u2069\ufeff]/g;
 
 /** Returns one line in which characters that would act on a terminal or a page appear as `\x1b` or `\u202e`. */
-export const visible = (text: string): string =>
-  text.replace(invisible, character => {
+export const visibleText = (text: string): string =>
+  text.replace(INVISIBLE_CHARACTER, character => {
     const code = character.charCodeAt(0);
     if (character === '\n') return '\\n';
     return code < 0x100 ? `\\x${code.toString(16).padStart(2, '0')}` : `\\u${code.toString(16)}`;
   });
 
 /** Returns at most `limit` characters, and then how many were cut. */
-export function shortened(text: string, limit: number): string {
+export function shortenText(text: string, limit: number): string {
   const characters = text.length > limit ? [...text] : [];
   if (characters.length <= limit) return text;
   return `${characters.slice(0, limit).join('')}… (${characters.length - limit} more characters)`;
 }
 
 /** Escapes a line of a program's output as `visibleText` does, but keeps tabs and drops a final carriage return. */
-export const visibleLine = (line: string): string => line.replace(/\r$/, '').split('\t').map(visible).join('\t');
+export const visibleLine = (line: string): string => line.replace(/\r$/, '').split('\t').map(visibleText).join('\t');
 
 /** Escapes the same characters in JSON, without changing its meaning. */
 export const visibleJson = (json: string): string =>
-  json.replace(invisible, character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  json.replace(INVISIBLE_CHARACTER, character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);

@@ -1,16 +1,16 @@
 import type { Duplex, Readable, Writable } from 'node:stream';
 import type { Client, ClientChannel } from 'ssh2';
 import { hostPort } from '#compiler/contract/address.ts';
-import { deadline } from '../deadline.ts';
+import { withDeadline } from '../deadline.ts';
 import { DeployError } from '../error.ts';
-import { ALLOW_FORWARDING } from './allow-forwarding.ts';
-import { hostName } from './known-hosts.ts';
-import { type LoginOptions, logIn } from './login.ts';
-import { type Access, cancelled, lost } from './login-failure.ts';
+import { ALLOW_FORWARDING_HINT } from './allow-forwarding.ts';
+import { sshHostName } from './known-hosts.ts';
+import { logInOverSsh, type SshLoginOptions } from './login.ts';
+import { type SshTarget, sshCancelledError, sshUnreachableError } from './login-failure.ts';
 
-export interface ConnectOptions extends LoginOptions {
+export interface SshConnectOptions extends SshLoginOptions {
   /** Connections to bastions, shared by the hosts behind them. */
-  readonly bastions: Map<string, Promise<Connection>>;
+  readonly bastions: Map<string, Promise<SshConnection>>;
 }
 
 export interface ExecLimits {
@@ -33,7 +33,7 @@ export interface RemoteProcess {
 }
 
 /** One SSH connection. Every failure is a DeployError that names the machine. */
-export interface Connection {
+export interface SshConnection {
   readonly address: string;
   /** Runs a command to its end. @throws DeployError E_CONNECTION_LOST, E_SSH_TIMEOUT, E_SSH_OUTPUT, E_CANCELLED */
   exec(command: string, limits: ExecLimits): Promise<ExecResult>;
@@ -45,39 +45,39 @@ export interface Connection {
 }
 
 /** A running command whose output is streamed to the caller. */
-export interface Attached {
+export interface StreamedCommand {
   /** Its standard input. */
   readonly input: Writable;
   /** Settles after all output was passed on; null if a signal ended the command. @throws E_CONNECTION_LOST */
-  readonly over: Promise<number | null>;
+  readonly exitCode: Promise<number | null>;
 }
 
 /** A connection that can also stream the output of a command for hours, and that signals its own end. */
-export interface LongConnection extends Connection {
+export interface StreamingConnection extends SshConnection {
   /** Aborted when the connection is gone. */
   readonly gone: AbortSignal;
   /** Starts a command and streams its output. @throws DeployError as `open` does */
-  attach(command: string, to: { readonly stdout: Writable; readonly stderr: Writable }): Promise<Attached>;
+  attach(command: string, to: { readonly stdout: Writable; readonly stderr: Writable }): Promise<StreamedCommand>;
 }
 
-/** Opens one connection. @throws DeployError as `logIn` does */
-export async function connect(access: Access, options: ConnectOptions): Promise<LongConnection> {
-  const bastion = access.bastion === null ? null : await throughBastion(access, options);
-  const client = await logIn(access, options, bastion && (() => forwarded(bastion, access)));
-  return connection(client, access, options, () => undefined);
+/** Opens one connection. @throws DeployError as `logInOverSsh` does */
+export async function openSshConnection(access: SshTarget, options: SshConnectOptions): Promise<StreamingConnection> {
+  const bastion = access.bastion === null ? null : await connectToBastion(access, options);
+  const client = await logInOverSsh(access, options, bastion && (() => forwardToSshPort(bastion, access)));
+  return wrapClient(client, access, options, () => undefined);
 }
 
 /** All hosts behind a bastion share one connection to it. After a failure or an end, the next host opens a new one. */
-async function throughBastion(access: Access, options: ConnectOptions): Promise<Connection> {
+async function connectToBastion(access: SshTarget, options: SshConnectOptions): Promise<SshConnection> {
   const { bastion, address } = access;
   if (bastion === null) throw new Error('no bastion');
-  const name = hostName(bastion.host, bastion.port);
+  const name = sshHostName(bastion.host, bastion.port);
   const key = `${bastion.user}@${name}`;
   const forget = () => void (options.bastions.get(key) === opened && options.bastions.delete(key));
-  const gate: Access = { ...bastion, sudo: false, bastion: null, address: bastion.host };
-  const opened: Promise<Connection> =
+  const gate: SshTarget = { ...bastion, sudo: false, bastion: null, address: bastion.host };
+  const opened: Promise<SshConnection> =
     options.bastions.get(key) ??
-    logIn(gate, options, null).then(client => connection(client, gate, options, () => forget()));
+    logInOverSsh(gate, options, null).then(client => wrapClient(client, gate, options, () => forget()));
   options.bastions.set(key, opened);
   try {
     return await opened;
@@ -93,27 +93,34 @@ async function throughBastion(access: Access, options: ConnectOptions): Promise<
   }
 }
 
-/** Opens a stream to the SSH port of a machine behind its bastion. @throws DeployError as `connect` does */
-export async function reachThroughBastion(access: Access, options: ConnectOptions): Promise<Duplex> {
-  return forwarded(await throughBastion(access, options), access);
+/**
+ * Opens a stream to the SSH port of a machine behind its bastion.
+ * @throws DeployError as `openSshConnection` does
+ */
+export async function tunnelThroughBastion(access: SshTarget, options: SshConnectOptions): Promise<Duplex> {
+  return forwardToSshPort(await connectToBastion(access, options), access);
 }
 
 /** sshd gives reason 1 if it may not forward to that port, whether or not the port is open. */
-export const forbidsForwarding = (error: unknown): boolean =>
+export const isForwardingForbidden = (error: unknown): boolean =>
   typeof error === 'object' && error !== null && 'reason' in error && error.reason === 1;
 
-async function forwarded(way: Connection, { address, host, port }: Access): Promise<Duplex> {
+async function forwardToSshPort(way: SshConnection, { address, host, port }: SshTarget): Promise<Duplex> {
   try {
     return await way.forward(host, port);
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
-    const { problem } = lost(address, hostName(host, port), `the bastion ${way.address} says: ${why}`);
-    const hint = `Let the bastion forward ports. ${ALLOW_FORWARDING}.`;
-    throw new DeployError(forbidsForwarding(error) ? { ...problem, hint } : problem);
+    const { problem } = sshUnreachableError(
+      address,
+      sshHostName(host, port),
+      `the bastion ${way.address} says: ${why}`,
+    );
+    const hint = `Let the bastion forward ports. ${ALLOW_FORWARDING_HINT}.`;
+    throw new DeployError(isForwardingForbidden(error) ? { ...problem, hint } : problem);
   }
 }
 
-export const connectionLost = (address: string, what: string): DeployError =>
+export const connectionLostError = (address: string, what: string): DeployError =>
   new DeployError({
     code: 'E_CONNECTION_LOST',
     host: address,
@@ -121,12 +128,12 @@ export const connectionLost = (address: string, what: string): DeployError =>
     hint: 'The machine finishes the step that it started. Deploy again: the next run checks the machine and continues.',
   });
 
-function connection(
+function wrapClient(
   client: Client,
-  { address }: Access,
-  { counters, signal, limitSeconds }: ConnectOptions,
+  { address }: SshTarget,
+  { counters, signal, limitSeconds }: SshConnectOptions,
   whenOver: () => void,
-): LongConnection {
+): StreamingConnection {
   const gone = new AbortController();
   let ending = false;
   const over = () => {
@@ -137,7 +144,7 @@ function connection(
     setImmediate(() => gone.abort());
   };
   client.on('error', over).once('end', over).once('close', over);
-  const lostWhile = (what: string) => [gone.signal, () => connectionLost(address, what)] as const;
+  const lostWhile = (what: string) => [gone.signal, () => connectionLostError(address, what)] as const;
   // `listen` must run at the moment the channel opens: a short command's exit may come in the same packet.
   const channel = <T>(
     command: string,
@@ -145,7 +152,7 @@ function connection(
   ): Promise<{ stream: ClientChannel; heard: T }> =>
     new Promise((resolve, reject) => {
       const refused = (error: Error) =>
-        reject(ending ? connectionLost(address, 'a command was started') : noChannel(address, error.message));
+        reject(ending ? connectionLostError(address, 'a command was started') : noChannelError(address, error.message));
       try {
         client.exec(command, (error, stream) => {
           if (error !== undefined) return refused(error);
@@ -155,14 +162,14 @@ function connection(
         });
       } catch {
         // ssh2 throws once its socket has ended.
-        reject(connectionLost(address, 'a command was to be started'));
+        reject(connectionLostError(address, 'a command was to be started'));
       }
     });
   const started = async <T>(command: string, listen: (stream: ClientChannel) => T) => {
     const opening = channel(command, listen);
-    return deadline(opening, {
+    return withDeadline(opening, {
       ms: limitSeconds * 1000,
-      late: () => timedOut(address, limitSeconds * 1000, 'ssh'),
+      late: () => commandTimeoutError(address, limitSeconds * 1000, 'ssh'),
       stops: [lostWhile('a command was started')],
     }).catch(error => {
       opening.then(late => late.stream.destroy()).catch(() => undefined);
@@ -178,36 +185,38 @@ function connection(
     },
     attach: async (command, to) => {
       const { stream, heard } = await started(command, channel => {
-        const over = ended(channel, address);
+        const over = waitForExit(channel, address);
         over.catch(() => undefined);
         channel.pipe(to.stdout, { end: false });
         channel.stderr.pipe(to.stderr, { end: false });
         return { over };
       });
       const lost = new Promise<never>((_, reject) => {
-        gone.signal.addEventListener('abort', () => reject(connectionLost(address, 'a command ran')), { once: true });
+        gone.signal.addEventListener('abort', () => reject(connectionLostError(address, 'a command ran')), {
+          once: true,
+        });
       });
-      return { input: stream, over: Promise.race([heard.over, lost]) };
+      return { input: stream, exitCode: Promise.race([heard.over, lost]) };
     },
     exec: async (command, { timeoutMs, maxBytes }) => {
       const opening = channel(command, stream => {
         counters.exchanges += 1;
-        const result = collected(stream, address, maxBytes);
+        const result = collectOutput(stream, address, maxBytes);
         result.catch(() => undefined);
         return { result };
       });
       const run = opening.then(({ heard }) => heard.result);
-      return deadline(run, {
+      return withDeadline(run, {
         ms: timeoutMs,
-        late: () => timedOut(address, timeoutMs, 'query'),
-        stops: [lostWhile('a command ran'), [signal, () => cancelled(address)]],
+        late: () => commandTimeoutError(address, timeoutMs, 'query'),
+        stops: [lostWhile('a command ran'), [signal, () => sshCancelledError(address)]],
       }).finally(() => {
         opening.then(({ stream }) => stream.destroy()).catch(() => undefined);
       });
     },
     forward: (to, toPort) =>
       new Promise((resolve, reject) => {
-        const isLost = () => reject(connectionLost(address, `${hostPort(to, toPort)} was to be reached`));
+        const isLost = () => reject(connectionLostError(address, `${hostPort(to, toPort)} was to be reached`));
         if (ending) return isLost();
         counters.forwards += 1;
         try {
@@ -226,36 +235,38 @@ function connection(
   };
 }
 
-function ended(stream: ClientChannel, address: string): Promise<number | null> {
+function waitForExit(stream: ClientChannel, address: string): Promise<number | null> {
   return new Promise((resolve, reject) => {
     let code: number | null | undefined;
     stream.on('exit', (exit: number | null) => {
       code = exit;
     });
     // Wait for 'close', because output may still arrive after 'exit'.
-    stream.on('close', () => (code === undefined ? reject(connectionLost(address, 'a command ran')) : resolve(code)));
+    stream.on('close', () =>
+      code === undefined ? reject(connectionLostError(address, 'a command ran')) : resolve(code),
+    );
   });
 }
 
-function collected(stream: ClientChannel, address: string, maxBytes: number): Promise<ExecResult> {
+function collectOutput(stream: ClientChannel, address: string, maxBytes: number): Promise<ExecResult> {
   return new Promise((resolve, reject) => {
     const stdout: Buffer[] = [];
     const stderr: Buffer[] = [];
     let bytes = 0;
     const take = (into: Buffer[]) => (chunk: Buffer) => {
       bytes += chunk.length;
-      if (bytes > maxBytes) reject(tooMuch(address));
+      if (bytes > maxBytes) reject(tooMuchOutputError(address));
       else into.push(chunk);
     };
     stream.on('data', take(stdout));
     stream.stderr.on('data', take(stderr));
     const text = (chunks: Buffer[]) => Buffer.concat(chunks).toString('utf8');
-    ended(stream, address).then(code => resolve({ code, stdout: text(stdout), stderr: text(stderr) }), reject);
+    waitForExit(stream, address).then(code => resolve({ code, stdout: text(stdout), stderr: text(stderr) }), reject);
     stream.end();
   });
 }
 
-const noChannel = (address: string, why: string): DeployError =>
+const noChannelError = (address: string, why: string): DeployError =>
   new DeployError({
     code: 'E_SSH_CHANNEL',
     host: address,
@@ -263,7 +274,7 @@ const noChannel = (address: string, why: string): DeployError =>
     hint: 'Check MaxSessions and ForceCommand in its sshd_config, and the login shell of that user.',
   });
 
-const timedOut = (address: string, timeoutMs: number, key: 'ssh' | 'query'): DeployError =>
+const commandTimeoutError = (address: string, timeoutMs: number, key: 'ssh' | 'query'): DeployError =>
   new DeployError({
     code: 'E_SSH_TIMEOUT',
     host: address,
@@ -271,7 +282,7 @@ const timedOut = (address: string, timeoutMs: number, key: 'ssh' | 'query'): Dep
     hint: `Check whether the machine is overloaded or its disk hangs. \`timeouts.${key}\` sets the limit.`,
   });
 
-const tooMuch = (address: string): DeployError =>
+const tooMuchOutputError = (address: string): DeployError =>
   new DeployError({
     code: 'E_SSH_OUTPUT',
     host: address,

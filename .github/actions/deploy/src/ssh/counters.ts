@@ -1,4 +1,4 @@
-export interface Counters {
+export interface SshCounters {
   /** SSH connections, including those to bastions. */
   connections: number;
   /** Commands and session requests that were answered, after authentication. */
@@ -9,4 +9,4 @@ export interface Counters {
   readonly operations: Record<string, number>;
 }
 
-export const counting = (): Counters => ({ connections: 0, exchanges: 0, forwards: 0, operations: {} });
+export const newSshCounters = (): SshCounters => ({ connections: 0, exchanges: 0, forwards: 0, operations: {} });

@@ -1,25 +1,25 @@
 import { Keyring } from './keyring.ts';
-import { fingerprint } from './known-hosts.ts';
-import type { OwnKey } from './own-key.ts';
+import { keyFingerprint } from './known-hosts.ts';
+import type { LoginKey } from './own-key.ts';
 import { readPrivateKey } from './private-key.ts';
 
 /** The SSH keys that a run uses on every machine and every bastion: the key of a workflow, or those of a person. */
-export type Credentials = PrivateKey | Keyring;
+export type SshCredentials = PrivateKey | Keyring;
 
 interface PrivateKey {
   readonly privateKey: string;
   readonly passphrase: string | null;
 }
 
-export const CONFIG_NOT_READ =
+export const SSH_CONFIG_NOT_READ_HINT =
   '~/.ssh/config is not read: write what it says about your machines into cluster.yaml (`ssh`).';
 
 /** @throws DeployError E_KEY_FORMAT */
-export function keyringOf(credentials: Credentials): Keyring {
+export function keyringOf(credentials: SshCredentials): Keyring {
   if (credentials instanceof Keyring) return credentials;
   const { privateKey, passphrase } = credentials;
   const key = readPrivateKey(privateKey, passphrase);
-  const only: OwnKey = {
+  const only: LoginKey = {
     file: null,
     publicKey: key.getPublicSSH(),
     state: 'open',
@@ -31,26 +31,27 @@ export function keyringOf(credentials: Credentials): Keyring {
 }
 
 /** Returns a phrase such as `the 2 keys in ssh-agent`, with no secret in it. @throws DeployError E_KEY_FORMAT */
-export function nameOfKeys(credentials: Credentials): string {
+export function describeKeys(credentials: SshCredentials): string {
   const { keys } = keyringOf(credentials);
-  if (!(credentials instanceof Keyring)) return `the key of this run${keys.map(mark).join('')}`;
-  const files = keys.filter(({ file }) => file !== null).map(key => `the key in ${key.file}${mark(key)}`);
+  if (!(credentials instanceof Keyring)) return `the key of this run${keys.map(fingerprintSuffix).join('')}`;
+  const files = keys.filter(({ file }) => file !== null).map(key => `the key in ${key.file}${fingerprintSuffix(key)}`);
   const held = keys.length - files.length;
   const agent = held === 0 ? [] : [held === 1 ? 'the key in ssh-agent' : `the ${held} keys in ssh-agent`];
   return [...agent, ...files].join(' and ');
 }
 
-const mark = ({ publicKey }: OwnKey): string => (publicKey === null ? '' : ` (${fingerprint(publicKey)})`);
+const fingerprintSuffix = ({ publicKey }: LoginKey): string =>
+  publicKey === null ? '' : ` (${keyFingerprint(publicKey)})`;
 
 /** Returns a sentence, with a leading space, about keys that were found but cannot be used; '' if there are none. */
-export const cannotUse = (unusable: readonly string[]): string =>
+export const unusableKeysNote = (unusable: readonly string[]): string =>
   unusable.length === 0 ? '' : ` \`ssh\` may log in with ${unusable.join(' and ')}, but this program cannot.`;
 
 /** Tells the user what to do when a machine rejects all these keys. */
-export function hintForKeys(credentials: Credentials): string {
+export function rejectedKeysHint(credentials: SshCredentials): string {
   const { keys, unusable } = keyringOf(credentials);
   const its = keys.length > 1 ? 'the public key of one of them' : 'its public key';
   const there = `Put ${its} into ~/.ssh/authorized_keys of that user on that machine, or correct \`ssh.user\`.`;
   if (!(credentials instanceof Keyring)) return there;
-  return `${there}${cannotUse(unusable)} \`--identity FILE\` chooses another key. ${CONFIG_NOT_READ}`;
+  return `${there}${unusableKeysNote(unusable)} \`--identity FILE\` chooses another key. ${SSH_CONFIG_NOT_READ_HINT}`;
 }

@@ -3,8 +3,8 @@ import type { Duplex } from 'node:stream';
 import ssh2, { type ConnectConfig } from 'ssh2';
 import type { SshAccess } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../error.ts';
-import { earlyWords, REFUSES_FOR_A_WHILE } from './early-words.ts';
-import { type HostKey, hostName, typeOf } from './known-hosts.ts';
+import { TEMPORARY_REFUSAL_HINT, watchForRefusalLine } from './early-words.ts';
+import { type HostKey, keyTypeOf, sshHostName } from './known-hosts.ts';
 
 /**
  * Asks a machine for its host key and disconnects before any login.
@@ -27,11 +27,11 @@ export function fetchHostKey(
           code: 'E_UNREACHABLE',
           host,
           step: 'trust',
-          message: `${hostName(host, port)} shows no host key: ${words() === '' ? why : `it says "${words()}"`}.`,
+          message: `${sshHostName(host, port)} shows no host key: ${words() === '' ? why : `it says "${words()}"`}.`,
           hint:
             words() === ''
               ? 'Check that the machine is up, and that its SSH server can be reached from here.'
-              : REFUSES_FOR_A_WHILE,
+              : TEMPORARY_REFUSAL_HINT,
         }),
       );
     timer = setTimeout(() => fail(`it did not answer within ${limitSeconds} s`), limitSeconds * 1000);
@@ -54,12 +54,12 @@ export function fetchHostKey(
         ],
       },
       hostVerifier: (blob: Buffer) => {
-        resolve({ type: typeOf(blob), blob });
+        resolve({ type: keyTypeOf(blob), blob });
         return false;
       },
       sock: stream as NonNullable<ConnectConfig['sock']>,
     });
-    words = earlyWords(stream);
+    words = watchForRefusalLine(stream);
   }).finally(() => {
     clearTimeout(timer);
     client.destroy();

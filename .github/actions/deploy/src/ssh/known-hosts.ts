@@ -1,7 +1,7 @@
 import { createHash, createHmac } from 'node:crypto';
-import { asAscii } from '#compiler/source/character-name.ts';
+import { normalizeToAscii } from '#compiler/source/character-name.ts';
 import { DeployError } from '../error.ts';
-import { sshStrings } from './ssh-string.ts';
+import { readSshStrings } from './ssh-string.ts';
 
 /** The public key of a machine. */
 export interface HostKey {
@@ -11,30 +11,31 @@ export interface HostKey {
   readonly blob: Buffer;
 }
 
-interface Line {
+interface KnownHostsEntry {
   readonly patterns: readonly string[];
   readonly revoked: boolean;
   readonly key: HostKey;
 }
 
-export type KnownHosts = readonly Line[];
+export type KnownHosts = readonly KnownHostsEntry[];
 
 /** PowerShell writes UTF-16, which has a NUL beside each character if it is read as UTF-8. */
-export const knownHostsText = (read: string): string => {
+export const normalizeKnownHosts = (read: string): string => {
   const text = read.includes('\0') ? read.replaceAll(/[\0\uFFFD]/g, '') : read;
   // Most files have no other character, and some have megabytes.
-  return /[^\0-\x7f]/.test(text) ? text.split('\n').map(plainLine).join('\n') : text;
+  return /[^\0-\x7f]/.test(text) ? text.split('\n').map(normalizeLine).join('\n') : text;
 };
 
 /** A comment may be in any language. */
-const plainLine = (line: string): string => (/^\s*#/.test(line) ? line.replace(/^\uFEFF/, '') : asAscii(line));
+const normalizeLine = (line: string): string =>
+  /^\s*#/.test(line) ? line.replace(/^\uFEFF/, '') : normalizeToAscii(line);
 
 /**
  * Reads the text of a known_hosts file.
  * @throws DeployError E_KNOWN_HOSTS with the line
  */
 export function parseKnownHosts(text: string): KnownHosts {
-  return knownHostsText(text)
+  return normalizeKnownHosts(text)
     .split(/\r\n|\n|\r/)
     .flatMap((line, index) => {
       const words = line.trim().split(/\s+/);
@@ -42,21 +43,21 @@ export function parseKnownHosts(text: string): KnownHosts {
       const marker = words[0]?.startsWith('@') === true ? words.shift() : undefined;
       const [hosts, type, base64] = words;
       if (marker === '@cert-authority')
-        throw unreadable(index, '@cert-authority lines are not supported: pin each host’s own key');
-      if (marker !== undefined && marker !== '@revoked') throw unreadable(index, `${marker} is not known`);
+        throw unreadableLineError(index, '@cert-authority lines are not supported: pin each host’s own key');
+      if (marker !== undefined && marker !== '@revoked') throw unreadableLineError(index, `${marker} is not known`);
       if (hosts === undefined || type === undefined || base64 === undefined)
-        throw unreadable(index, 'it needs a host, a key type and a key');
+        throw unreadableLineError(index, 'it needs a host, a key type and a key');
       const blob = Buffer.from(base64, 'base64');
-      if (blob.length < 16 || typeOf(blob) !== type) throw unreadable(index, `it holds no ${type} key`);
+      if (blob.length < 16 || keyTypeOf(blob) !== type) throw unreadableLineError(index, `it holds no ${type} key`);
       // GitHub's editor leaves files without a last line break, so an appended line may have run into the key before
       // it.
-      if (sshStrings(blob) === null)
-        throw unreadable(index, `its ${type} key is cut off, or a line break is missing before the next host`);
+      if (readSshStrings(blob) === null)
+        throw unreadableLineError(index, `its ${type} key is cut off, or a line break is missing before the next host`);
       return [{ patterns: hosts.split(','), revoked: marker === '@revoked', key: { type, blob } }];
     });
 }
 
-const unreadable = (index: number, why: string): DeployError =>
+const unreadableLineError = (index: number, why: string): DeployError =>
   new DeployError({
     code: 'E_KNOWN_HOSTS',
     message: `Line ${index + 1} of the known_hosts file cannot be used: ${why}.`,
@@ -64,17 +65,17 @@ const unreadable = (index: number, why: string): DeployError =>
   });
 
 /** Reads the key type from the start of a binary key. */
-export const typeOf = (blob: Buffer): string => {
+export const keyTypeOf = (blob: Buffer): string => {
   const length = blob.length >= 4 ? blob.readUInt32BE(0) : 0;
   return blob.subarray(4, 4 + Math.min(length, 64)).toString('ascii');
 };
 
 /** Returns `SHA256:…`, as `ssh-keygen -l` shows it. */
-export const fingerprint = (blob: Buffer): string =>
+export const keyFingerprint = (blob: Buffer): string =>
   `SHA256:${createHash('sha256').update(blob).digest('base64').replace(/=+$/, '')}`;
 
 /** Returns the name of a host as known_hosts writes it. */
-export const hostName = (host: string, port: number): string => (port === 22 ? host : `[${host}]:${port}`);
+export const sshHostName = (host: string, port: number): string => (port === 22 ? host : `[${host}]:${port}`);
 
 /** The keys that a file has for a host, and those that it revokes. */
 interface KeysOfHost {
@@ -83,9 +84,9 @@ interface KeysOfHost {
 }
 
 /** Finds the keys that the file has for a host. */
-export function keysOf(known: KnownHosts, host: string, port: number): KeysOfHost {
+export function knownKeysOf(known: KnownHosts, host: string, port: number): KeysOfHost {
   const index = indexOf(known);
-  const name = hostName(host, port).toLowerCase();
+  const name = sshHostName(host, port).toLowerCase();
   const found = index.found.get(name) ?? search(index, name);
   index.found.set(name, found);
   return found;
@@ -97,19 +98,19 @@ export function keysOf(known: KnownHosts, host: string, port: number): KeysOfHos
  * cluster.yaml.
  * @param places all hosts that will be looked up, in the order of cluster.yaml
  */
-export function recognise(
+export function indexHashedHosts(
   known: KnownHosts,
   places: readonly { readonly host: string; readonly port: number }[],
 ): void {
   const index = indexOf(known);
   if (index.hashed.length === 0) return;
-  const names = [...new Set(places.map(({ host, port }) => hostName(host, port).toLowerCase()))];
+  const names = [...new Set(places.map(({ host, port }) => sshHostName(host, port).toLowerCase()))];
   if (names.every(name => index.recognised.has(name))) return;
   let last = 0;
   const strange = index.hashed.filter(one => {
-    const at = nearest(names.length, last, position => one.matches(names[position] ?? ''));
+    const at = findNearest(names.length, last, position => one.matches(names[position] ?? ''));
     if (at === null) return true;
-    add(index.plain, names[at] ?? '', one);
+    addToIndex(index.plain, names[at] ?? '', one);
     last = at;
     return false;
   });
@@ -119,7 +120,7 @@ export function recognise(
 }
 
 /** Returns the position nearest to `from` that passes the test, or null. */
-function nearest(count: number, from: number, isRight: (position: number) => boolean): number | null {
+function findNearest(count: number, from: number, isRight: (position: number) => boolean): number | null {
   for (let distance = 0; distance < count; distance += 1)
     for (const position of distance === 0 ? [from] : [from + distance, from - distance])
       if (position >= 0 && position < count && isRight(position)) return position;
@@ -129,23 +130,23 @@ function nearest(count: number, from: number, isRight: (position: number) => boo
 /** Thousands of machines may be looked up in one file, so each line is parsed once and not once for each machine. */
 interface Index {
   /** The lines whose hosts are known by their plain names, by name. */
-  readonly plain: Map<string, Numbered[]>;
+  readonly plain: Map<string, NumberedEntry[]>;
   /** The lines with patterns, which are tested against every name. */
-  readonly patterns: readonly Tried[];
+  readonly patterns: readonly PatternEntry[];
   /** The lines with a hashed name that has not been matched to a host yet. */
-  readonly hashed: Tried[];
+  readonly hashed: PatternEntry[];
   /** Names that none of the lines in `hashed` has. */
   readonly recognised: Set<string>;
   /** Cache of earlier lookups, by name. */
   readonly found: Map<string, KeysOfHost>;
 }
 
-interface Numbered {
-  readonly line: Line;
+interface NumberedEntry {
+  readonly line: KnownHostsEntry;
   readonly number: number;
 }
 
-interface Tried extends Numbered {
+interface PatternEntry extends NumberedEntry {
   readonly matches: (name: string) => boolean;
 }
 
@@ -156,24 +157,26 @@ function indexOf(known: KnownHosts): Index {
   if (before !== undefined) return before;
   const index = {
     plain: new Map(),
-    patterns: [] as Tried[],
-    hashed: [] as Tried[],
+    patterns: [] as PatternEntry[],
+    hashed: [] as PatternEntry[],
     recognised: new Set<string>(),
     found: new Map(),
   };
   for (const [number, line] of known.entries()) {
     const [first = '', ...others] = line.patterns;
-    if (first.startsWith('|1|') && others.length === 0) index.hashed.push({ line, number, matches: hashed(first) });
+    if (first.startsWith('|1|') && others.length === 0)
+      index.hashed.push({ line, number, matches: hashMatcher(first) });
     else if (line.patterns.some(pattern => /^\|1\||[*?!]/.test(pattern)))
       index.patterns.push({ line, number, matches: matcher(line.patterns) });
     else
-      for (const name of new Set(line.patterns.map(one => one.toLowerCase()))) add(index.plain, name, { line, number });
+      for (const name of new Set(line.patterns.map(one => one.toLowerCase())))
+        addToIndex(index.plain, name, { line, number });
   }
   indexes.set(known, index);
   return index;
 }
 
-function add(lines: Map<string, Numbered[]>, name: string, one: Numbered): void {
+function addToIndex(lines: Map<string, NumberedEntry[]>, name: string, one: NumberedEntry): void {
   const same = lines.get(name);
   if (same === undefined) lines.set(name, [one]);
   else same.push(one);
@@ -190,19 +193,19 @@ function search({ plain, patterns, hashed: unknown, recognised }: Index, name: s
 
 /** Returns a function that tells whether a name, in lower-case letters, fits the patterns of a line. */
 function matcher(patterns: readonly string[]): (name: string) => boolean {
-  const of = (pattern: string) => (pattern.startsWith('|1|') ? hashed(pattern) : glob(pattern));
+  const of = (pattern: string) => (pattern.startsWith('|1|') ? hashMatcher(pattern) : globMatcher(pattern));
   const refused = patterns.flatMap(pattern => (pattern.startsWith('!') ? [of(pattern.slice(1))] : []));
   const wanted = patterns.flatMap(pattern => (pattern.startsWith('!') ? [] : [of(pattern)]));
   return name => wanted.some(hit => hit(name)) && !refused.some(hit => hit(name));
 }
 
-function glob(pattern: string): (name: string) => boolean {
+function globMatcher(pattern: string): (name: string) => boolean {
   const escaped = pattern.replace(/[.+^${}()|[\]\\]/g, '\\$&');
   const form = new RegExp(`^${escaped.replaceAll('*', '.*').replaceAll('?', '.')}$`, 'i');
   return name => form.test(name);
 }
 
-function hashed(pattern: string): (name: string) => boolean {
+function hashMatcher(pattern: string): (name: string) => boolean {
   const [, , salt = '', hash = ''] = pattern.split('|');
   const key = Buffer.from(salt, 'base64');
   const wanted = Buffer.from(hash, 'base64').toString('binary');
@@ -216,4 +219,4 @@ function hashed(pattern: string): (name: string) => boolean {
 
 /** Returns the line of a key for the known_hosts file. */
 export const knownHostsLine = (host: string, port: number, { type, blob }: HostKey): string =>
-  `${hostName(host, port)} ${type} ${blob.toString('base64')}`;
+  `${sshHostName(host, port)} ${type} ${blob.toString('base64')}`;

@@ -1,16 +1,16 @@
 import type { SshAccess } from '#compiler/contract/cluster-json.ts';
 import { DeployError, type Problem } from '../error.ts';
-import { type Credentials, hintForKeys, keyringOf, nameOfKeys } from './credentials.ts';
-import { REFUSES_FOR_A_WHILE } from './early-words.ts';
-import { hostName } from './known-hosts.ts';
-import type { Offer } from './offer.ts';
-import type { OwnKey } from './own-key.ts';
+import { describeKeys, keyringOf, rejectedKeysHint, type SshCredentials } from './credentials.ts';
+import { TEMPORARY_REFUSAL_HINT } from './early-words.ts';
+import { sshHostName } from './known-hosts.ts';
+import type { KeyOffer } from './offer.ts';
+import type { LoginKey } from './own-key.ts';
 
 /** A machine's address with its SSH settings. */
-export type Access = SshAccess & { readonly address: string };
+export type SshTarget = SshAccess & { readonly address: string };
 
 /** A failed login that may succeed after the remedy. */
-export class Unfinished extends DeployError {
+export class RetryableLoginError extends DeployError {
   readonly remedy: Remedy;
   constructor(problem: Problem, remedy: Remedy) {
     super(problem);
@@ -22,27 +22,27 @@ type Remedy =
   /** The server says that it accepts no logins now. */
   | { readonly do: 'wait' }
   /** The machine knows this key, whose passphrase is missing. */
-  | { readonly do: 'unlock'; readonly key: OwnKey }
+  | { readonly do: 'unlock'; readonly key: LoginKey }
   /** The server ended the login after these wrong keys, and other keys are left. */
-  | { readonly do: 'go on'; readonly refused: readonly OwnKey[] };
+  | { readonly do: 'go on'; readonly refused: readonly LoginKey[] };
 
 export interface SshError extends Error {
   readonly level?: string;
   readonly code?: unknown;
 }
 
-interface Refused {
-  readonly credentials: Credentials;
-  readonly offer: Offer;
+interface KeyRefusal {
+  readonly credentials: SshCredentials;
+  readonly offer: KeyOffer;
   /** Why a key that the machine knows did not sign, or ''. */
   readonly unsigned: string;
 }
 
 /** Returns null if the login failed for another reason than its keys. */
-export function refusedKeys(
+export function keysRefusedError(
   { level, message }: SshError,
-  { address, host, port, user }: Access,
-  { credentials, offer, unsigned }: Refused,
+  { address, host, port, user }: SshTarget,
+  { credentials, offer, unsigned }: KeyRefusal,
 ): DeployError | null {
   // sshd hangs up with these words when it was offered more keys than MaxAuthTries.
   const tooMany = /^too many auth/i.test(message);
@@ -54,22 +54,22 @@ export function refusedKeys(
     code: 'E_AUTH',
     host: address,
     step: null,
-    message: `${hostName(host, port)} does not let ${user} in with ${nameOfKeys(credentials)}${why && `: ${why}`}.`,
-    hint: stopped ? CHOOSE : unsigned === '' ? hintForKeys(credentials) : SIGN,
+    message: `${sshHostName(host, port)} does not let ${user} in with ${describeKeys(credentials)}${why && `: ${why}`}.`,
+    hint: stopped ? CHOOSE_KEY_HINT : unsigned === '' ? rejectedKeysHint(credentials) : UNLOCK_KEY_HINT,
   };
-  if (offer.locked !== null) return new Unfinished(problem, { do: 'unlock', key: offer.locked });
-  return stopped ? new Unfinished(problem, { do: 'go on', refused: offer.offered }) : new DeployError(problem);
+  if (offer.locked !== null) return new RetryableLoginError(problem, { do: 'unlock', key: offer.locked });
+  return stopped ? new RetryableLoginError(problem, { do: 'go on', refused: offer.offered }) : new DeployError(problem);
 }
 
-const CHOOSE =
+const CHOOSE_KEY_HINT =
   'Choose the right key with `--identity FILE`. For a key in ssh-agent, FILE may be its public half, such as ~/.ssh/id_ed25519.pub.';
 
-const SIGN =
+const UNLOCK_KEY_HINT =
   'The machine knows this key. Load it with `ssh-add FILE`, or give its passphrase in SSH_PASSPHRASE where nobody can type it.';
 
-export function explained(error: SshError, { address, host, port }: Access, words: string): DeployError {
+export function loginError(error: SshError, { address, host, port }: SshTarget, words: string): DeployError {
   const { level, code, message } = error;
-  const name = hostName(host, port);
+  const name = sshHostName(host, port);
   if (level === 'handshake' && /no matching/i.test(message)) {
     return new DeployError({
       code: 'E_SSH_ALGORITHMS',
@@ -79,23 +79,23 @@ export function explained(error: SshError, { address, host, port }: Access, word
     });
   }
   if (words !== '' || /before handshake|before .*complete/i.test(message) || code === 'ECONNRESET')
-    return early(address, name, message, words);
-  return lost(address, name, typeof code === 'string' ? code : message);
+    return earlyCloseError(address, name, message, words);
+  return sshUnreachableError(address, name, typeof code === 'string' ? code : message);
 }
 
 /** @param words the line that the server sent instead of a greeting, or '' */
-export function early(address: string, name: string, why: string, words: string): DeployError {
+export function earlyCloseError(address: string, name: string, why: string, words: string): DeployError {
   const problem: Problem = {
     code: 'E_CONNECTION_REFUSED_EARLY',
     host: address,
     step: null,
     message: `${name} closed the connection before the login was done: ${words === '' ? why : `it says "${words}"`}.`,
-    hint: REFUSES_FOR_A_WHILE,
+    hint: TEMPORARY_REFUSAL_HINT,
   };
-  return words === '' ? new DeployError(problem) : new Unfinished(problem, { do: 'wait' });
+  return words === '' ? new DeployError(problem) : new RetryableLoginError(problem, { do: 'wait' });
 }
 
-export const slow = (address: string, name: string, limitSeconds: number): DeployError =>
+export const handshakeTimeoutError = (address: string, name: string, limitSeconds: number): DeployError =>
   new DeployError({
     code: 'E_SSH_TIMEOUT',
     host: address,
@@ -103,7 +103,7 @@ export const slow = (address: string, name: string, limitSeconds: number): Deplo
     hint: 'Check whether the machine is overloaded, and whether an SSH server listens on that port. `timeouts.ssh` sets the limit.',
   });
 
-export const cancelled = (address: string): DeployError =>
+export const sshCancelledError = (address: string): DeployError =>
   new DeployError({
     code: 'E_CANCELLED',
     host: address,
@@ -111,7 +111,7 @@ export const cancelled = (address: string): DeployError =>
     hint: 'Nothing was changed by that. Run it again.',
   });
 
-export const lost = (address: string, name: string, why: string): DeployError =>
+export const sshUnreachableError = (address: string, name: string, why: string): DeployError =>
   new DeployError({
     code: 'E_UNREACHABLE',
     host: address,

@@ -2,31 +2,31 @@ import { connect as openSocket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import ssh2, { type Client, type ConnectConfig } from 'ssh2';
-import { deadline } from '../deadline.ts';
+import { withDeadline } from '../deadline.ts';
 import { DeployError } from '../error.ts';
-import type { Counters } from './counters.ts';
-import { type Credentials, keyringOf } from './credentials.ts';
-import { earlyWords } from './early-words.ts';
+import type { SshCounters } from './counters.ts';
+import { keyringOf, type SshCredentials } from './credentials.ts';
+import { watchForRefusalLine } from './early-words.ts';
 import type { Keyring } from './keyring.ts';
-import { hostName, type KnownHosts } from './known-hosts.ts';
+import { type KnownHosts, sshHostName } from './known-hosts.ts';
 import {
-  type Access,
-  cancelled,
-  early,
-  explained,
-  refusedKeys,
+  earlyCloseError,
+  handshakeTimeoutError,
+  keysRefusedError,
+  loginError,
+  RetryableLoginError,
   type SshError,
-  slow,
-  Unfinished,
+  type SshTarget,
+  sshCancelledError,
 } from './login-failure.ts';
-import { Offer } from './offer.ts';
-import type { OwnKey } from './own-key.ts';
-import { pinFor } from './pin.ts';
+import { KeyOffer } from './offer.ts';
+import type { LoginKey } from './own-key.ts';
+import { hostKeyCheckFor } from './pin.ts';
 
-export interface LoginOptions {
-  readonly credentials: Credentials;
+export interface SshLoginOptions {
+  readonly credentials: SshCredentials;
   readonly knownHosts: KnownHosts;
-  readonly counters: Counters;
+  readonly counters: SshCounters;
   /** Cancels logins and commands. An operation of a machine's session still runs to its end. */
   readonly signal: AbortSignal;
   /** Limit in seconds for TCP, handshake and authentication together. */
@@ -34,7 +34,7 @@ export interface LoginOptions {
 }
 
 /** Opens a stream to the machine's SSH port through its bastion; null where the machine is reached directly. */
-export type Way = (() => Promise<Duplex>) | null;
+export type BastionTunnel = (() => Promise<Duplex>) | null;
 
 const ALGORITHMS = {
   kex: [
@@ -51,36 +51,36 @@ const ALGORITHMS = {
 };
 
 /** A login may fail for a moment, so it is tried again. A command is not, because it may have run. */
-const ATTEMPTS = 4;
+const MAX_ATTEMPTS = 4;
 
 /** After a few wrong logins, OpenSSH refuses an address for 10 to 20 s. */
-const PATIENCE_MS = 30_000;
+const REFUSAL_WAIT_MS = 30_000;
 const LONGEST_PAUSE_MS = 3000;
 
 /** Number of logins that may end with wrong keys only. After the third, OpenSSH refuses the address for a while. */
-const ROUNDS = 3;
+const MAX_KEY_ROUNDS = 3;
 
 /**
  * Logs in, and tries again where that can help.
  * @throws DeployError with the address: E_UNREACHABLE, E_CONNECTION_REFUSED_EARLY, E_SSH_TIMEOUT, E_SSH_ALGORITHMS,
  * E_AUTH, E_CANCELLED, those of host keys, and E_KEY_FORMAT
  */
-export async function logIn(access: Access, options: LoginOptions, way: Way): Promise<Client> {
-  const keyring = placed(access, () => keyringOf(options.credentials));
-  return keyring.inTurn(async () => {
-    const login = { access, options, way, keyring, refused: new Set<OwnKey>() };
+export async function logInOverSsh(access: SshTarget, options: SshLoginOptions, way: BastionTunnel): Promise<Client> {
+  const keyring = withHostInErrors(access, () => keyringOf(options.credentials));
+  return keyring.runLogin(async () => {
+    const login = { access, options, way, keyring, refused: new Set<LoginKey>() };
     const tries = { attempts: 0, rounds: 0, waits: null };
     for (;;) {
       try {
-        return await loggedIn(login);
+        return await raceTwoLogins(login);
       } catch (error) {
-        await help(error, login, tries);
+        await applyRemedy(error, login, tries);
       }
     }
   });
 }
 
-interface Tries {
+interface RetryState {
   attempts: number;
   /** Logins that ended with wrong keys only. */
   rounds: number;
@@ -89,46 +89,46 @@ interface Tries {
 }
 
 /** Applies the remedy for a failed login. @throws the error again if it has none */
-async function help(error: unknown, login: Login, tries: Tries): Promise<void> {
-  const remedy = error instanceof Unfinished ? error.remedy : null;
+async function applyRemedy(error: unknown, login: LoginContext, tries: RetryState): Promise<void> {
+  const remedy = error instanceof RetryableLoginError ? error.remedy : null;
   tries.attempts += 1;
   if (remedy?.do === 'unlock') return unlock(remedy.key, login);
   if (remedy?.do === 'go on') {
     tries.rounds += 1;
-    if (tries.rounds === ROUNDS) throw error;
+    if (tries.rounds === MAX_KEY_ROUNDS) throw error;
     for (const key of remedy.refused) login.refused.add(key);
     return;
   }
   if (remedy?.do === 'wait') {
     tries.waits ??= performance.now();
-    if (performance.now() - tries.waits > PATIENCE_MS) throw error;
-  } else if (!isMomentary(error) || tries.attempts >= ATTEMPTS) throw error;
+    if (performance.now() - tries.waits > REFUSAL_WAIT_MS) throw error;
+  } else if (!isTransientLoginError(error) || tries.attempts >= MAX_ATTEMPTS) throw error;
   const ms = Math.min(LONGEST_PAUSE_MS, 100 * 2 ** tries.attempts * (0.5 + Math.random()));
   await sleep(ms, undefined, { signal: login.options.signal }).catch(() => {
-    throw cancelled(login.access.address);
+    throw sshCancelledError(login.access.address);
   });
 }
 
-const isMomentary = (error: unknown): boolean =>
+const isTransientLoginError = (error: unknown): boolean =>
   error instanceof DeployError && /^E_(CONNECTION_REFUSED_EARLY|UNREACHABLE)$/.test(error.problem.code);
 
-interface Login {
-  readonly access: Access;
-  readonly options: LoginOptions;
-  readonly way: Way;
+interface LoginContext {
+  readonly access: SshTarget;
+  readonly options: SshLoginOptions;
+  readonly way: BastionTunnel;
   readonly keyring: Keyring;
   /** Keys that the machine has refused. */
-  readonly refused: Set<OwnKey>;
+  readonly refused: Set<LoginKey>;
 }
 
 /** Asks for the passphrase. Without it, the next login goes on with other keys. */
-async function unlock(key: OwnKey, { access, options, keyring }: Login): Promise<void> {
+async function unlock(key: LoginKey, { access, options, keyring }: LoginContext): Promise<void> {
   if (key.publicKey !== null) keyring.accept(key);
-  await deadline(key.unlock(), {
+  await withDeadline(key.unlock(), {
     // The prompt has a time limit of its own.
     ms: 2 ** 31 - 1,
-    late: () => cancelled(access.address),
-    stops: [[options.signal, () => cancelled(access.address)]],
+    late: () => sshCancelledError(access.address),
+    stops: [[options.signal, () => sshCancelledError(access.address)]],
   });
 }
 
@@ -136,14 +136,14 @@ async function unlock(key: OwnKey, { access, options, keyring }: Login): Promise
  * Logs in. TCP doubles its wait each time that it loses the same packet, so a second login starts after half of the
  * time limit, and the first one to succeed counts.
  */
-async function loggedIn(login: Login): Promise<Client> {
+async function raceTwoLogins(login: LoginContext): Promise<Client> {
   const { options } = login;
   options.counters.connections += 1;
   const over = new AbortController();
   const stoppable = { ...login, options: { ...options, signal: AbortSignal.any([options.signal, over.signal]) } };
-  const first = attempted(stoppable);
+  const first = attemptLogin(stoppable);
   const second = sleep(options.limitSeconds * 500, undefined, { signal: stoppable.options.signal })
-    .then(() => attempted(stoppable))
+    .then(() => attemptLogin(stoppable))
     .catch(() => first);
   try {
     return await Promise.race([first, second]);
@@ -152,7 +152,7 @@ async function loggedIn(login: Login): Promise<Client> {
   }
 }
 
-async function attempted(login: Login): Promise<Client> {
+async function attemptLogin(login: LoginContext): Promise<Client> {
   const { access, options, way } = login;
   const { address, host, port } = access;
   const { limitSeconds, signal } = options;
@@ -166,42 +166,44 @@ async function attempted(login: Login): Promise<Client> {
     await handshake(client, stream, login);
   };
   try {
-    await deadline(work(), {
+    await withDeadline(work(), {
       ms: limitSeconds * 1000,
-      late: () => slow(address, hostName(host, port), limitSeconds),
-      stops: [[signal, () => cancelled(address)]],
+      late: () => handshakeTimeoutError(address, sshHostName(host, port), limitSeconds),
+      stops: [[signal, () => sshCancelledError(address)]],
     });
     return client;
   } catch (error) {
     over = true;
     client.destroy();
     (stream as Duplex | null)?.destroy();
-    throw error instanceof DeployError ? at(access, error) : error;
+    throw error instanceof DeployError ? withHost(access, error) : error;
   }
 }
 
-function at({ address }: Access, error: DeployError): DeployError {
+function withHost({ address }: SshTarget, error: DeployError): DeployError {
   const problem = { ...error.problem, host: address, step: 'connect' };
-  return error instanceof Unfinished ? new Unfinished(problem, error.remedy) : new DeployError(problem);
+  return error instanceof RetryableLoginError
+    ? new RetryableLoginError(problem, error.remedy)
+    : new DeployError(problem);
 }
 
-function placed<T>(access: Access, work: () => T): T {
+function withHostInErrors<T>(access: SshTarget, work: () => T): T {
   try {
     return work();
   } catch (error) {
-    throw error instanceof DeployError ? at(access, error) : error;
+    throw error instanceof DeployError ? withHost(access, error) : error;
   }
 }
 
-async function handshake(client: Client, stream: Duplex, login: Login): Promise<void> {
+async function handshake(client: Client, stream: Duplex, login: LoginContext): Promise<void> {
   const { access, options, keyring, refused } = login;
   const { host, port, user, address } = access;
-  const name = hostName(host, port);
-  const pin = pinFor(host, port, access.host_key, options.knownHosts);
+  const name = sshHostName(host, port);
+  const pin = hostKeyCheckFor(host, port, access.host_key, options.knownHosts);
   // Offer only keys: the usual first attempt without one costs a round trip, and one of sshd's MaxAuthTries.
-  const offer = new Offer(
+  const offer = new KeyOffer(
     user,
-    keyring.order().filter(key => !refused.has(key)),
+    keyring.keysInOrder().filter(key => !refused.has(key)),
   );
   let refusal: DeployError | null = null;
   let unsigned = '';
@@ -240,17 +242,17 @@ async function handshake(client: Client, stream: Duplex, login: Login): Promise<
       else
         reject(
           refusal ??
-            refusedKeys(error, access, { credentials: options.credentials, offer, unsigned }) ??
-            explained(error, access, words()),
+            keysRefusedError(error, access, { credentials: options.credentials, offer, unsigned }) ??
+            loginError(error, access, words()),
         );
     });
     // Listen for 'end' too: a channel of a bastion may end without ever closing.
-    const hungUp = () => reject(refusal ?? early(address, name, 'it hung up', words()));
+    const hungUp = () => reject(refusal ?? earlyCloseError(address, name, 'it hung up', words()));
     client.once('end', hungUp).once('close', hungUp);
     // Otherwise each request waits up to 40 ms until the machine has acknowledged the last packet.
     client.once('connect', () => client.setNoDelay());
     client.connect(config);
     // Listen only after `client.connect`: ssh2 has paused the stream until it listens itself.
-    words = earlyWords(stream);
+    words = watchForRefusalLine(stream);
   });
 }

@@ -1,30 +1,30 @@
 import type { AnyAuthMethod } from 'ssh2';
-import type { OwnKey } from './own-key.ts';
+import type { LoginKey } from './own-key.ts';
 
 /** Offers keys to a machine one by one during a login. */
-export class Offer {
+export class KeyOffer {
   readonly #username: string;
-  readonly #left: OwnKey[];
-  readonly #offered: OwnKey[] = [];
-  #locked: OwnKey | null = null;
+  readonly #left: LoginKey[];
+  readonly #offered: LoginKey[] = [];
+  #locked: LoginKey | null = null;
 
-  constructor(username: string, keys: readonly OwnKey[]) {
+  constructor(username: string, keys: readonly LoginKey[]) {
     this.#username = username;
     this.#left = [...keys];
   }
 
   /** After a successful login, the last of them is the key that the machine accepted. */
-  get offered(): readonly OwnKey[] {
+  get offered(): readonly LoginKey[] {
     return this.#offered;
   }
 
   /** Keys that the machine has not seen. */
-  get left(): readonly OwnKey[] {
+  get left(): readonly LoginKey[] {
     return this.#left;
   }
 
   /** The key whose passphrase is missing. It ends the login, because no server waits while a person types. */
-  get locked(): OwnKey | null {
+  get locked(): LoginKey | null {
     return this.#locked;
   }
 

@@ -5,10 +5,10 @@ import ssh2, {
   type SignCallback,
   type SigningRequestOptions,
 } from 'ssh2';
-import { needsPassphrase, publicHalf, readPrivateKey } from './private-key.ts';
+import { needsPassphrase, publicKeyOf, readPrivateKey } from './private-key.ts';
 
 /** An SSH key with which this program can log in. */
-export interface OwnKey {
+export interface LoginKey {
   /** The file that holds it; null for a key in ssh-agent. */
   readonly file: string | null;
   /** In the binary format of the SSH protocol; null while only the passphrase would show it. */
@@ -47,10 +47,10 @@ function singleKeyAgent(publicKey: Buffer, sign: Sign): BaseAgent {
 }
 
 /** Whether ssh2 can log in with a key of this kind: it cannot with certificates and security keys. */
-export const isUsable = (publicKey: Buffer): boolean => !(ssh2.utils.parseKey(publicKey) instanceof Error);
+export const isSupportedKey = (publicKey: Buffer): boolean => !(ssh2.utils.parseKey(publicKey) instanceof Error);
 
 /** A key in ssh-agent. The agent signs, so this program never sees the private half. */
-export function agentKey(socket: string, publicKey: Buffer): OwnKey {
+export function agentKey(socket: string, publicKey: Buffer): LoginKey {
   const agent = ssh2.createAgent(socket);
   const sign: Sign = (data, options, done) => agent.sign(publicKey, data, options, done);
   return {
@@ -63,7 +63,7 @@ export function agentKey(socket: string, publicKey: Buffer): OwnKey {
   };
 }
 
-export class FileKey implements OwnKey {
+export class FileKey implements LoginKey {
   readonly file: string;
   readonly #text: string;
   readonly #ask: () => Promise<string | null>;
@@ -82,7 +82,7 @@ export class FileKey implements OwnKey {
     this.file = file;
     this.#text = text;
     this.#ask = ask;
-    this.#publicKey = publicHalf(text) ?? pub;
+    this.#publicKey = publicKeyOf(text) ?? pub;
     if (!needsPassphrase(text, null)) this.#open(null);
   }
 
@@ -94,7 +94,7 @@ export class FileKey implements OwnKey {
     return [this.#text, ...(this.#passphrase ? [this.#passphrase] : [])];
   }
 
-  get state(): OwnKey['state'] {
+  get state(): LoginKey['state'] {
     if (this.#key !== null) return 'open';
     return this.#closed ? 'closed' : 'locked';
   }

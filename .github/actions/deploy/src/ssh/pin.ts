@@ -1,9 +1,17 @@
 import { DeployError } from '../error.ts';
-import { fingerprint, type HostKey, hostName, type KnownHosts, keysOf, knownHostsLine, typeOf } from './known-hosts.ts';
-import { sshStrings } from './ssh-string.ts';
+import {
+  type HostKey,
+  type KnownHosts,
+  keyFingerprint,
+  keyTypeOf,
+  knownHostsLine,
+  knownKeysOf,
+  sshHostName,
+} from './known-hosts.ts';
+import { readSshStrings } from './ssh-string.ts';
 
 /** The host key that a machine must show. */
-export interface Pin {
+export interface HostKeyCheck {
   /** Algorithms to offer, so that the server shows the pinned key and not another one that it also has. */
   readonly algorithms: readonly string[];
   /** @throws DeployError E_HOST_KEY_UNKNOWN, E_HOST_KEY_CHANGED, E_HOST_KEY_REVOKED */
@@ -13,7 +21,7 @@ export interface Pin {
 const SIGNATURES: Readonly<Record<string, readonly string[]>> = { 'ssh-rsa': ['rsa-sha2-512', 'rsa-sha2-256'] };
 
 /** All secure algorithms: SHA-1 and DSA are left out. */
-const ALL = [
+const SECURE_ALGORITHMS = [
   'ssh-ed25519',
   'ecdsa-sha2-nistp256',
   'ecdsa-sha2-nistp384',
@@ -27,27 +35,28 @@ const ALL = [
  * @param pinned `host_key` of cluster.yaml: a public key or a SHA256 fingerprint; null if known_hosts decides
  * @throws DeployError E_HOST_KEY_FORMAT
  */
-export function pinFor(host: string, port: number, pinned: string | null, known: KnownHosts): Pin {
-  const name = hostName(host, port);
+export function hostKeyCheckFor(host: string, port: number, pinned: string | null, known: KnownHosts): HostKeyCheck {
+  const name = sshHostName(host, port);
   if (pinned?.startsWith('SHA256:') === true) {
     return {
-      algorithms: ALL,
+      algorithms: SECURE_ALGORITHMS,
       check: shown => {
-        if (fingerprint(shown) !== pinned) throw changed(name, shown, [pinned], 'cluster.yaml');
+        if (keyFingerprint(shown) !== pinned) throw changedKeyError(name, shown, [pinned], 'cluster.yaml');
       },
     };
   }
-  const { keys, revoked } = pinned === null ? keysOf(known, host, port) : { keys: [parsed(pinned, name)], revoked: [] };
+  const { keys, revoked } =
+    pinned === null ? knownKeysOf(known, host, port) : { keys: [parsePinnedKey(pinned, name)], revoked: [] };
   return {
     algorithms: algorithmsOf(keys),
     check: shown => {
-      if (revoked.some(key => key.blob.equals(shown))) throw revokedKey(name, shown);
-      if (keys.length === 0) throw unknownKey(host, port, shown);
+      if (revoked.some(key => key.blob.equals(shown))) throw revokedKeyError(name, shown);
+      if (keys.length === 0) throw unknownKeyError(host, port, shown);
       if (keys.some(key => key.blob.equals(shown))) return;
-      throw changed(
+      throw changedKeyError(
         name,
         shown,
-        keys.map(key => fingerprint(key.blob)),
+        keys.map(key => keyFingerprint(key.blob)),
         pinned === null ? 'known_hosts' : 'cluster.yaml',
       );
     },
@@ -57,14 +66,14 @@ export function pinFor(host: string, port: number, pinned: string | null, known:
 /** Leaves out algorithms that ssh2 does not know (those of security keys, DSA), because ssh2 throws on them. */
 function algorithmsOf(keys: readonly HostKey[]): readonly string[] {
   const types = new Set(keys.flatMap(({ type }) => SIGNATURES[type] ?? [type]));
-  const usable = ALL.filter(one => types.has(one));
-  return usable.length === 0 ? ALL : usable;
+  const usable = SECURE_ALGORITHMS.filter(one => types.has(one));
+  return usable.length === 0 ? SECURE_ALGORITHMS : usable;
 }
 
-function parsed(text: string, name: string): HostKey {
+function parsePinnedKey(text: string, name: string): HostKey {
   const [type = '', base64 = ''] = text.trim().split(/\s+/);
   const blob = Buffer.from(base64, 'base64');
-  if (typeOf(blob) === type && type !== '' && sshStrings(blob) !== null) return { type, blob };
+  if (keyTypeOf(blob) === type && type !== '' && readSshStrings(blob) !== null) return { type, blob };
   throw new DeployError({
     code: 'E_HOST_KEY_FORMAT',
     message: `The host_key of ${name} is neither a whole public key nor a SHA256 fingerprint.`,
@@ -72,31 +81,31 @@ function parsed(text: string, name: string): HostKey {
   });
 }
 
-type PinnedIn = keyof typeof PINNED;
+type PinnedIn = keyof typeof REPLACE_KEY_HINTS;
 
 /** How a person replaces a key, by the place where it is pinned. */
-const PINNED = {
+const REPLACE_KEY_HINTS = {
   known_hosts: ': delete its lines in the known_hosts file, then run `npm run trust`.',
   'cluster.yaml': '. A pinned fingerprint must be of the key type shown here.',
 } as const;
 
-const unknownKey = (host: string, port: number, shown: Buffer): DeployError =>
+const unknownKeyError = (host: string, port: number, shown: Buffer): DeployError =>
   new DeployError({
     code: 'E_HOST_KEY_UNKNOWN',
-    message: `Unknown host key: ${hostName(host, port)} shows the ${typeOf(shown)} key ${fingerprint(shown)}, which is not in known_hosts.`,
-    hint: `Run \`npm run trust\`. Or compare the fingerprint on the machine itself, then add this line to the known_hosts file: ${knownHostsLine(host, port, { type: typeOf(shown), blob: shown })}`,
+    message: `Unknown host key: ${sshHostName(host, port)} shows the ${keyTypeOf(shown)} key ${keyFingerprint(shown)}, which is not in known_hosts.`,
+    hint: `Run \`npm run trust\`. Or compare the fingerprint on the machine itself, then add this line to the known_hosts file: ${knownHostsLine(host, port, { type: keyTypeOf(shown), blob: shown })}`,
   });
 
-const changed = (name: string, shown: Buffer, wanted: readonly string[], where: PinnedIn): DeployError =>
+const changedKeyError = (name: string, shown: Buffer, wanted: readonly string[], where: PinnedIn): DeployError =>
   new DeployError({
     code: 'E_HOST_KEY_CHANGED',
-    message: `${name} shows the ${typeOf(shown)} host key ${fingerprint(shown)}, but ${where} has ${wanted.join(' or ')}: another machine answers, or this one was reinstalled.`,
-    hint: `First find out which is true. Replace the pinned key only if the machine was reinstalled${PINNED[where]}`,
+    message: `${name} shows the ${keyTypeOf(shown)} host key ${keyFingerprint(shown)}, but ${where} has ${wanted.join(' or ')}: another machine answers, or this one was reinstalled.`,
+    hint: `First find out which is true. Replace the pinned key only if the machine was reinstalled${REPLACE_KEY_HINTS[where]}`,
   });
 
-const revokedKey = (name: string, shown: Buffer): DeployError =>
+const revokedKeyError = (name: string, shown: Buffer): DeployError =>
   new DeployError({
     code: 'E_HOST_KEY_REVOKED',
-    message: `${name} shows the host key ${fingerprint(shown)}, which known_hosts revokes.`,
+    message: `${name} shows the host key ${keyFingerprint(shown)}, which known_hosts revokes.`,
     hint: 'Give the machine a new host key.',
   });

@@ -1,24 +1,24 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import { DeployError } from '../error.ts';
 import { operationText } from '../world/operation.ts';
-import type { BlacklistStatement, Statement } from '../world/sql-operations.ts';
-import { isAt, sameSwitches } from '../world/world.ts';
-import { isStored, sqlSideOf } from './by-sql.ts';
-import type { Sql } from './client.ts';
-import { type Login, type SqlAccess, withLogin } from './login.ts';
-import { moveBackend, notMoved } from './move-backend.ts';
-import { AGAIN, ELECTION, type Patience, patiently } from './patience.ts';
-import { backendRows, computeNodeRows, frontendRows } from './rows.ts';
+import type { BlacklistStatement, SqlStatement } from '../world/sql-operations.ts';
+import { isBackendAt, sameSwitches } from '../world/world.ts';
+import { isStoredStatement, statementHandlerOf } from './by-sql.ts';
+import type { SqlConnection } from './client.ts';
+import { type SqlAccess, type SqlLogin, withFeLogin } from './login.ts';
+import { backendNotMovedError, moveBackend } from './move-backend.ts';
+import { ELECTION_RETRY, RETRY_AGAIN, type RetryPolicy, withRetries } from './patience.ts';
+import { parseBackendRows, parseComputeNodeRows, parseFrontendRows } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
-import { conflict, type NodeStatement, statementText, switchTexts } from './statements.ts';
+import { type NodeStatement, nodeStatementText, sqlConflictError, switchStatements } from './statements.ts';
 import { readSwitches } from './switches.ts';
-import type { Fault } from './texts.ts';
+import type { SqlFault } from './texts.ts';
 
 /** Statements that are checked by SHOW. The others change only the memory of single nodes, or nothing. */
-type Lasting = Exclude<Statement, { readonly kind: 'setSettings' | 'awaitLoads' } | BlacklistStatement>;
+type PersistentStatement = Exclude<SqlStatement, { readonly kind: 'setSettings' | 'awaitLoads' } | BlacklistStatement>;
 
 /** A leader hands over within 3 s (measured by StarRocks' developers). */
-const handOver: Patience = { limitMs: 15_000, pauseMs: 500 };
+const HANDOVER_RETRY: RetryPolicy = { limitMs: 15_000, pauseMs: 500 };
 
 /**
  * Applies one statement: checks SHOW, sends the statement, checks SHOW again. Only SHOW proves success, because an
@@ -29,24 +29,24 @@ const handOver: Patience = { limitMs: 15_000, pauseMs: 500 };
  */
 export async function applyStatement(
   access: SqlAccess,
-  statement: Lasting,
-  patience = ELECTION,
+  statement: PersistentStatement,
+  patience = ELECTION_RETRY,
 ): Promise<'done' | 'already'> {
   let sent = false;
   let accepted = false;
-  return patiently(patience, async isLate => {
-    const wasDone = await withLogin(access, async session => {
+  return withRetries(patience, async isLate => {
+    const wasDone = await withFeLogin(access, async session => {
       if (await isDone(session, access, statement, accepted)) return true;
       sent = true;
-      await send(session.sql, access, statement);
+      await sendStatement(session.sql, access, statement);
       accepted = true;
       return false;
     });
     if (wasDone) return sent ? 'done' : 'already';
     // Log in again, because only a new login shows whether a user has the password.
-    if (await withLogin(access, session => isDone(session, access, statement, true))) return 'done';
-    if (isLate()) throw statement.kind === 'moveBackend' ? notMoved(statement) : withoutEffect(statement);
-    return AGAIN;
+    if (await withFeLogin(access, session => isDone(session, access, statement, true))) return 'done';
+    if (isLate()) throw statement.kind === 'moveBackend' ? backendNotMovedError(statement) : noEffectError(statement);
+    return RETRY_AGAIN;
   });
 }
 
@@ -56,8 +56,8 @@ export async function applyStatement(
  */
 export async function handLeadershipOver(
   access: SqlAccess,
-  statement: Extract<Statement, { kind: 'transferLeader' }>,
-  patience = handOver,
+  statement: Extract<SqlStatement, { kind: 'transferLeader' }>,
+  patience = HANDOVER_RETRY,
 ): Promise<void> {
   try {
     await applyStatement(access, statement, patience);
@@ -66,13 +66,13 @@ export async function handLeadershipOver(
   }
 }
 
-async function send(sql: Sql, access: SqlAccess, statement: Lasting): Promise<void> {
-  if (isStored(statement)) return void (await sqlSideOf(statement).send(sql, access, statement));
+async function sendStatement(sql: SqlConnection, access: SqlAccess, statement: PersistentStatement): Promise<void> {
+  if (isStoredStatement(statement)) return void (await statementHandlerOf(statement).send(sql, access, statement));
   switch (statement.kind) {
     case 'setSwitches':
       // StarRocks reports an error while one FE is down, but still changes the others (seen): the values of each FE
       // decide.
-      for (const text of switchTexts(statement.switches)) await tolerating(sql, text, 'partly');
+      for (const text of switchStatements(statement.switches)) await queryIgnoring(sql, text, 'partly');
       return;
     case 'createImage':
       await sql.query('ALTER SYSTEM CREATE IMAGE');
@@ -82,11 +82,11 @@ async function send(sql: Sql, access: SqlAccess, statement: Lasting): Promise<vo
       return;
     default:
       // Another client may have been quicker, for example the node's own start script: SHOW decides.
-      await tolerating(sql, statementText(statement), 'already-exists');
+      await queryIgnoring(sql, nodeStatementText(statement), 'already-exists');
   }
 }
 
-async function tolerating(sql: Sql, text: string, fault: Fault): Promise<void> {
+async function queryIgnoring(sql: SqlConnection, text: string, fault: SqlFault): Promise<void> {
   try {
     await sql.query(text);
   } catch (error) {
@@ -99,8 +99,13 @@ async function tolerating(sql: Sql, text: string, fault: Fault): Promise<void> {
  * @param accepted StarRocks has accepted the statement in this run
  * @throws DeployError E_SQL_CONFLICT if SHOW contradicts it
  */
-async function isDone(session: Login, access: SqlAccess, statement: Lasting, accepted: boolean): Promise<boolean> {
-  if (isStored(statement)) return sqlSideOf(statement).isDone(session, access, statement);
+async function isDone(
+  session: SqlLogin,
+  access: SqlAccess,
+  statement: PersistentStatement,
+  accepted: boolean,
+): Promise<boolean> {
+  if (isStoredStatement(statement)) return statementHandlerOf(statement).isDone(session, access, statement);
   const { sql } = session;
   switch (statement.kind) {
     case 'setSwitches':
@@ -122,7 +127,7 @@ async function isDone(session: Login, access: SqlAccess, statement: Lasting, acc
       return (await computeNodeAt(sql, statement)) === undefined;
     case 'dropFollower':
     case 'dropObserver': {
-      const rows = frontendRows(await sql.query('SHOW FRONTENDS'));
+      const rows = parseFrontendRows(await sql.query('SHOW FRONTENDS'));
       return !rows.some(row => row.host === statement.host && row.edit_log_port === statement.port);
     }
     case 'dropBackend':
@@ -135,37 +140,37 @@ async function isDone(session: Login, access: SqlAccess, statement: Lasting, acc
     case 'cancelDecommission': {
       const row = await backendAt(sql, statement);
       if (row === undefined)
-        throw conflict(`the BE ${hostPort(statement.host, statement.port)} is no longer registered`);
+        throw sqlConflictError(`the BE ${hostPort(statement.host, statement.port)} is no longer registered`);
       return !row.system_decommissioned;
     }
     case 'transferLeader': {
-      const row = frontendRows(await sql.query('SHOW FRONTENDS')).find(one => one.host === statement.host);
-      if (row === undefined) throw conflict(`the FE ${statement.host} is no longer registered`);
+      const row = parseFrontendRows(await sql.query('SHOW FRONTENDS')).find(one => one.host === statement.host);
+      if (row === undefined) throw sqlConflictError(`the FE ${statement.host} is no longer registered`);
       return row.role === 'LEADER';
     }
   }
 }
 
-async function backendAt(sql: Sql, node: Parameters<typeof isAt>[1]) {
-  return backendRows(await sql.query('SHOW BACKENDS')).find(row => isAt(row, node));
+async function backendAt(sql: SqlConnection, node: Parameters<typeof isBackendAt>[1]) {
+  return parseBackendRows(await sql.query('SHOW BACKENDS')).find(row => isBackendAt(row, node));
 }
 
-async function computeNodeAt(sql: Sql, node: NodeStatement) {
-  return computeNodeRows(await sql.query('SHOW COMPUTE NODES')).find(row => isAt(row, node));
+async function computeNodeAt(sql: SqlConnection, node: NodeStatement) {
+  return parseComputeNodeRows(await sql.query('SHOW COMPUTE NODES')).find(row => isBackendAt(row, node));
 }
 
-async function isAdded(sql: Sql, { kind, host, port }: NodeStatement): Promise<boolean> {
-  const row = frontendRows(await sql.query('SHOW FRONTENDS')).find(candidate => candidate.host === host);
+async function isAdded(sql: SqlConnection, { kind, host, port }: NodeStatement): Promise<boolean> {
+  const row = parseFrontendRows(await sql.query('SHOW FRONTENDS')).find(candidate => candidate.host === host);
   if (row === undefined) return false;
   // StarRocks allows one FE per host and ignores the port when it says "already exists".
   if (row.edit_log_port !== port)
-    throw conflict(`the FE ${host} is registered with edit_log_port ${row.edit_log_port}`);
+    throw sqlConflictError(`the FE ${host} is registered with edit_log_port ${row.edit_log_port}`);
   if ((row.role === 'OBSERVER') !== (kind === 'addObserver'))
-    throw conflict(`the FE ${host} is registered as ${row.role}`);
+    throw sqlConflictError(`the FE ${host} is registered as ${row.role}`);
   return true;
 }
 
-const withoutEffect = (statement: Lasting) =>
+const noEffectError = (statement: PersistentStatement) =>
   new DeployError({
     code: 'E_SQL_NOT_DONE',
     message: `StarRocks reported no error for ${operationText({ kind: 'sql', statement })}, but SHOW does not show the change.`,

@@ -1,4 +1,4 @@
-import { type Ask, askFe, type FeOptions } from './cluster-state.ts';
+import { type FeQueryOptions, type MachineRoute, queryFeOrNull } from './cluster-state.ts';
 
 /**
  * Reads settings of all BEs that run.
@@ -6,12 +6,12 @@ import { type Ask, askFe, type FeOptions } from './cluster-state.ts';
  * @returns the values with their names; [] if they cannot be read
  */
 export async function observeBeSettings(
-  ask: Ask,
+  ask: MachineRoute,
   names: readonly string[],
-  options: FeOptions,
+  options: FeQueryOptions,
 ): Promise<readonly (readonly [name: string, value: string])[]> {
   const list = names.map(name => `'${name.replace(/\W/g, '')}'`).join(', ');
-  const rows = await askFe(ask, options, sql =>
+  const rows = await queryFeOrNull(ask, options, sql =>
     sql.query(`SELECT NAME, VALUE FROM information_schema.be_configs WHERE NAME IN (${list})`),
   );
   return (rows ?? []).map(row => [row['NAME'] ?? '', row['VALUE'] ?? '']);

@@ -1,10 +1,10 @@
 import { DeployError } from '../error.ts';
-import { closedPort } from '../ssh/closed-port.ts';
+import { isPortClosed } from '../ssh/closed-port.ts';
 import { type BackendRow, type BlacklistEntry, type Known, known, unknown } from '../world/world.ts';
-import type { Sql } from './client.ts';
-import { type Ask, type FeOptions, inFeSession } from './cluster-state.ts';
-import { type Patience, patiently } from './patience.ts';
-import { Columns } from './rows.ts';
+import type { SqlConnection } from './client.ts';
+import { type FeQueryOptions, type MachineRoute, withFeConnection } from './cluster-state.ts';
+import { type RetryPolicy, withRetries } from './patience.ts';
+import { RowColumns } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
 
 /** No FE forwards these statements: each one is about the list of the FE that gets it. */
@@ -25,22 +25,22 @@ const LISTS = {
 
 export type BlacklistKind = keyof typeof LISTS;
 
-async function readBlacklist(sql: Sql, kind: BlacklistKind): Promise<BlacklistEntry[]> {
+async function readBlacklist(sql: SqlConnection, kind: BlacklistKind): Promise<BlacklistEntry[]> {
   const { show, id } = LISTS[kind];
   return (await sql.query(show)).map(row => {
-    const columns = new Columns(show, row);
+    const columns = new RowColumns(show, row);
     return { id: columns.text(id), automatic: columns.text('AddBlackListType') === 'AUTO' };
   });
 }
 
 /** Reads these lists of one FE. Returns 'denied' if the user lacks the privilege BLACKLIST. */
 export async function observeBlacklist(
-  fe: Ask,
+  fe: MachineRoute,
   kinds: readonly BlacklistKind[],
-  options: FeOptions,
+  options: FeQueryOptions,
 ): Promise<Known<readonly BlacklistEntry[]> | 'denied'> {
   try {
-    return await inFeSession(fe, options, async sql => {
+    return await withFeConnection(fe, options, async sql => {
       const entries: BlacklistEntry[] = [];
       for (const kind of kinds) entries.push(...(await readBlacklist(sql, kind)));
       return known(entries);
@@ -51,40 +51,40 @@ export async function observeBlacklist(
   }
 }
 
-const BUSY_FE: Patience = { limitMs: 15_000, pauseMs: 500 };
+const BUSY_FE_RETRY: RetryPolicy = { limitMs: 15_000, pauseMs: 500 };
 
 /**
  * Adds the BE to the list of one FE, or removes it. An FE that has stopped needs neither: it starts with an empty list.
  * @throws DeployError if the FE refuses, does not answer, or does not show the change
  */
 export async function changeBlacklist(
-  fe: Ask,
+  fe: MachineRoute,
   row: BackendRow,
   change: 'add' | 'remove',
-  options: FeOptions,
+  options: FeQueryOptions,
 ): Promise<void> {
   const kind = row.computes === true ? 'cn' : 'be';
   const text = LISTS[kind][change](BigInt(row.id));
-  const attempt = async (sql: Sql): Promise<void> => {
+  const attempt = async (sql: SqlConnection): Promise<void> => {
     await sql.query(text);
     const isListed = (await readBlacklist(sql, kind)).some(({ id, automatic }) => id === row.id && !automatic);
-    if (isListed !== (change === 'add')) throw withoutEffect(fe, text);
+    if (isListed !== (change === 'add')) throw noEffectError(fe, text);
   };
   let isStopped = false;
-  const forward: Ask['forward'] = (host, port) =>
+  const forward: MachineRoute['forward'] = (host, port) =>
     fe.forward(host, port).catch(error => {
-      isStopped = closedPort(error);
+      isStopped = isPortClosed(error);
       throw error;
     });
-  await patiently(BUSY_FE, () =>
-    inFeSession({ ...fe, forward }, options, attempt).catch(error => {
+  await withRetries(BUSY_FE_RETRY, () =>
+    withFeConnection({ ...fe, forward }, options, attempt).catch(error => {
       if (isStopped) return;
       throw error instanceof DeployError ? error : new SqlFailure('timeout', `${fe.address}: ${String(error)}`);
     }),
   );
 }
 
-const withoutEffect = ({ address }: Ask, text: string): DeployError =>
+const noEffectError = ({ address }: MachineRoute, text: string): DeployError =>
   new DeployError({
     code: 'E_SQL_NOT_DONE',
     message: `The FE ${address} reported no error for \`${text}\`, but SHOW does not show the change.`,

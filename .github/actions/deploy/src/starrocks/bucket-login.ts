@@ -1,20 +1,27 @@
 import { DeployError } from '../error.ts';
-import { type Answer, errorOf, isPassing, type Keys, keysOf, type Service } from './object-storage.ts';
-import { LOGINS, type VolumeSettings } from './storage-volume.ts';
+import {
+  isTransientResponse,
+  type StorageKeys,
+  type StorageResponse,
+  type StorageService,
+  storageErrorText,
+  storageKeysOf,
+} from './object-storage.ts';
+import { MACHINE_LOGIN_PROPERTIES, type VolumeSettings } from './storage-volume.ts';
 
-const allOf = ({ properties, secrets }: VolumeSettings): Readonly<Record<string, string>> => ({
+const allProperties = ({ properties, secrets }: VolumeSettings): Readonly<Record<string, string>> => ({
   ...properties,
   ...secrets,
 });
 
-export const roleOf = (settings: VolumeSettings): string | undefined =>
-  allOf(settings)['aws.s3.iam_role_arn'] || undefined;
+export const iamRoleOf = (settings: VolumeSettings): string | undefined =>
+  allProperties(settings)['aws.s3.iam_role_arn'] || undefined;
 
 /**
  * Returns true if StarRocks uses the machines' own credentials. Only this program then uses the keys of cluster.yaml.
  */
-export const machinesLogIn = ({ properties }: VolumeSettings): boolean =>
-  Object.keys(LOGINS).some(name => properties[name] === 'true');
+export const usesMachineCredentials = ({ properties }: VolumeSettings): boolean =>
+  Object.keys(MACHINE_LOGIN_PROPERTIES).some(name => properties[name] === 'true');
 
 /** The keys of a role last an hour. */
 const RENEWED_AFTER_MS = 30 * 60_000;
@@ -22,7 +29,7 @@ const RENEWED_AFTER_MS = 30 * 60_000;
 /** Logs in to a bucket as StarRocks does with the same keys: directly, or by assuming a role with them. */
 export class BucketLogin {
   readonly #settings: VolumeSettings;
-  #taken: { readonly keys: Keys; readonly at: number } | null = null;
+  #taken: { readonly keys: StorageKeys; readonly at: number } | null = null;
 
   constructor(settings: VolumeSettings) {
     this.#settings = settings;
@@ -32,23 +39,23 @@ export class BucketLogin {
    * Returns the keys that sign the next request; null if the run has none.
    * @throws DeployError E_STORAGE if the role is refused; Error if another try may succeed
    */
-  async keys(service: Service): Promise<Keys | null> {
-    const own = keysOf(this.#settings);
-    const role = roleOf(this.#settings);
-    if (own === null || role === undefined || machinesLogIn(this.#settings)) return own;
+  async keys(service: StorageService): Promise<StorageKeys | null> {
+    const own = storageKeysOf(this.#settings);
+    const role = iamRoleOf(this.#settings);
+    if (own === null || role === undefined || usesMachineCredentials(this.#settings)) return own;
     if (this.#taken === null || Date.now() - this.#taken.at > RENEWED_AFTER_MS)
-      this.#taken = { keys: await assumeRole(service, role, own, allOf(this.#settings)), at: Date.now() };
+      this.#taken = { keys: await assumeRole(service, role, own, allProperties(this.#settings)), at: Date.now() };
     return this.#taken.keys;
   }
 }
 
 /** AssumeRole of AWS STS, with the properties that StarRocks reads for it (AwsCloudCredential.java). */
 async function assumeRole(
-  service: Service,
+  service: StorageService,
   role: string,
-  own: Keys,
+  own: StorageKeys,
   properties: Readonly<Record<string, string>>,
-): Promise<Keys> {
+): Promise<StorageKeys> {
   const { 'aws.s3.sts.endpoint': named, 'aws.s3.external_id': external } = properties;
   const region = properties['aws.s3.sts.region'] || own.region;
   const endpoint = named || `sts.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
@@ -56,7 +63,7 @@ async function assumeRole(
     ...{ Action: 'AssumeRole', Version: '2011-06-15', RoleArn: role, RoleSessionName: 'starrocks-ha' },
     ...(external && { ExternalId: external }),
   });
-  const answer: Answer = await service.send({
+  const answer: StorageResponse = await service.send({
     ...{ method: 'POST', service: 'sts', body: form.toString(), keys: { ...own, region } },
     url: new URL(endpoint.replace(/^(?!https?:\/\/)/i, 'https://')),
   });
@@ -65,9 +72,9 @@ async function assumeRole(
   );
   if (accessKeyId && secretAccessKey && sessionToken)
     return { accessKeyId, secretAccessKey, sessionToken, region: own.region };
-  const said = `${endpoint} answers ${answer.status} (${errorOf(answer)})`;
-  if (isPassing(answer)) throw new Error(said);
-  throw new RoleRefused({
+  const said = `${endpoint} answers ${answer.status} (${storageErrorText(answer)})`;
+  if (isTransientResponse(answer)) throw new Error(said);
+  throw new RoleRefusedError({
     code: 'E_STORAGE',
     message: `The keys of the bucket cannot take the role ${role}: ${said}.`,
     hint: 'Check that the role trusts the owner of these keys, and `aws.s3.external_id`.',
@@ -75,4 +82,4 @@ async function assumeRole(
 }
 
 /** STS refuses the role, and a retry would not help. */
-export class RoleRefused extends DeployError {}
+export class RoleRefusedError extends DeployError {}

@@ -1,37 +1,37 @@
 import { hostPort } from '#compiler/contract/address.ts';
-import type { DeclaringStatement } from '../world/by-sql/table.ts';
-import { variableIs } from '../world/by-sql/variables.ts';
-import { type ClusterRows, isAt } from '../world/world.ts';
-import type { Sql } from './client.ts';
-import { readGlobals, setGlobals } from './global-variables.ts';
-import { type Login, type SqlAccess, setPassword } from './login.ts';
-import { createUser } from './rights.ts';
-import { backendRows } from './rows.ts';
+import type { SqlEntryStatement } from '../world/by-sql/table.ts';
+import { variableHasValue } from '../world/by-sql/variables.ts';
+import { type ClusterRows, isBackendAt } from '../world/world.ts';
+import type { SqlConnection } from './client.ts';
+import { readGlobalVariables, setGlobalVariables } from './global-variables.ts';
+import { type SqlAccess, type SqlLogin, setPassword } from './login.ts';
+import { createDeployUser } from './rights.ts';
+import { parseBackendRows } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
-import { conflict, statementText } from './statements.ts';
+import { nodeStatementText, sqlConflictError } from './statements.ts';
 import { readVolume, writeVolume } from './storage-volume.ts';
 
 /**
  * Statements whose effect the cluster keeps in its metadata. Live settings are the exception: see `applyLiveSettings`.
  */
-type Stored = Exclude<DeclaringStatement, { readonly kind: 'setSettings' }>;
+type StoredStatement = Exclude<SqlEntryStatement, { readonly kind: 'setSettings' }>;
 
 /** Declared state that an observation reads besides the rows of the nodes. */
-export interface ToRead extends Pick<SqlAccess, 'volume'> {
+export interface DeclaredToRead extends Pick<SqlAccess, 'volume'> {
   /** Names of global variables. */
   readonly variables?: readonly string[];
 }
 
 /** Reads and applies one entry of world/by-sql/table.ts. */
-interface SqlSide<S> {
+interface StatementHandler<S> {
   /** Reads this entry's state. Absent if the login or the rows of the nodes already show that state. */
-  read?(session: Login, wanted: ToRead): Promise<Partial<ClusterRows>>;
+  read?(session: SqlLogin, wanted: DeclaredToRead): Promise<Partial<ClusterRows>>;
   /** Whether StarRocks shows the effect of the statement. @throws DeployError E_SQL_CONFLICT if it contradicts it */
-  isDone(session: Login, access: SqlAccess, statement: S): boolean | Promise<boolean>;
-  send(sql: Sql, access: SqlAccess, statement: S): Promise<unknown>;
+  isDone(session: SqlLogin, access: SqlAccess, statement: S): boolean | Promise<boolean>;
+  send(sql: SqlConnection, access: SqlAccess, statement: S): Promise<unknown>;
 }
 
-const SIDES: { readonly [S in Stored as S['kind']]: SqlSide<S> } = {
+const HANDLERS: { readonly [S in StoredStatement as S['kind']]: StatementHandler<S> } = {
   setRootPassword: {
     isDone: ({ root_open }) => !root_open,
     send: async (sql, { password }) => password && setPassword(sql, password),
@@ -39,7 +39,7 @@ const SIDES: { readonly [S in Stored as S['kind']]: SqlSide<S> } = {
   createUser: {
     isDone: ({ user_missing }) => !user_missing,
     send: async (sql, { user, password, volume }) =>
-      password && createUser(sql, { user, password, isShared: volume !== undefined }),
+      password && createDeployUser(sql, { user, password, isShared: volume !== undefined }),
   },
   setVolume: {
     read: async ({ sql }, { volume }) => (volume === undefined ? {} : { volume: await readVolume(sql, volume) }),
@@ -47,40 +47,44 @@ const SIDES: { readonly [S in Stored as S['kind']]: SqlSide<S> } = {
       if (volume === undefined) return true;
       const row = await readVolume(sql, volume);
       if (row !== null && row.location !== volume.location)
-        throw conflict(`the storage volume ${row.name} is at ${row.location}`);
+        throw sqlConflictError(`the storage volume ${row.name} is at ${row.location}`);
       return row?.current === true && row.is_default;
     },
     send: async (sql, { volume }) => volume && writeVolume(sql, volume),
   },
   setLocation: {
     async isDone({ sql }, _, statement) {
-      const row = backendRows(await sql.query('SHOW BACKENDS')).find(one => isAt(one, statement));
-      if (row === undefined) throw conflict(`the BE ${hostPort(statement.host, statement.port)} is not registered`);
+      const row = parseBackendRows(await sql.query('SHOW BACKENDS')).find(one => isBackendAt(one, statement));
+      if (row === undefined)
+        throw sqlConflictError(`the BE ${hostPort(statement.host, statement.port)} is not registered`);
       return row.location === statement.location;
     },
-    send: (sql, _, statement) => sql.query(statementText(statement)),
+    send: (sql, _, statement) => sql.query(nodeStatementText(statement)),
   },
   setVariables: {
     async read({ sql }, { variables: names = [] }) {
       if (names.length === 0) return {};
-      return { variables: Object.fromEntries([...(await readGlobals(sql))].filter(([name]) => names.includes(name))) };
+      return {
+        variables: Object.fromEntries([...(await readGlobalVariables(sql))].filter(([name]) => names.includes(name))),
+      };
     },
     async isDone({ sql }, _, { values }) {
-      const found = await readGlobals(sql);
-      return Object.entries(values).every(([name, value]) => variableIs(name, found.get(name), value));
+      const found = await readGlobalVariables(sql);
+      return Object.entries(values).every(([name, value]) => variableHasValue(name, found.get(name), value));
     },
-    send: (sql, _, statement) => setGlobals(sql, statement),
+    send: (sql, _, statement) => setGlobalVariables(sql, statement),
   },
 };
 
-export const isStored = (statement: { readonly kind: string }): statement is Stored => statement.kind in SIDES;
+export const isStoredStatement = (statement: { readonly kind: string }): statement is StoredStatement =>
+  statement.kind in HANDLERS;
 
-export const sqlSideOf = ({ kind }: Stored): SqlSide<Stored> => SIDES[kind];
+export const statementHandlerOf = ({ kind }: StoredStatement): StatementHandler<StoredStatement> => HANDLERS[kind];
 
 /** Reads the state of all entries. An entry whose statement fails is left out. */
-export async function readDeclared(session: Login, wanted: ToRead): Promise<Partial<ClusterRows>> {
+export async function readDeclaredState(session: SqlLogin, wanted: DeclaredToRead): Promise<Partial<ClusterRows>> {
   const found = {};
-  for (const side of Object.values(SIDES)) {
+  for (const side of Object.values(HANDLERS)) {
     try {
       Object.assign(found, await side.read?.(session, wanted));
     } catch (error) {

@@ -1,13 +1,13 @@
 import type { Duplex } from 'node:stream';
 import { type Connection, createConnection, type Query } from 'mysql2';
-import { deadline } from '../deadline.ts';
-import { redact } from '../safe-text/redact.ts';
-import { type Answer, answerTo } from './answer.ts';
-import { type SqlRow, unreadable } from './rows.ts';
+import { withDeadline } from '../deadline.ts';
+import { redactText } from '../safe-text/redact.ts';
+import { type StatementResult, streamStatement } from './answer.ts';
+import { type SqlRow, unreadableAnswerError } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
-import { classify } from './texts.ts';
+import { classifySqlError } from './texts.ts';
 
-export interface Credentials {
+export interface SqlCredentials {
   readonly user: string;
   /** null if the user has no password. */
   readonly password: string | null;
@@ -18,7 +18,7 @@ export interface Credentials {
 }
 
 /** A logged-in connection to one FE. */
-export interface Sql {
+export interface SqlConnection {
   /**
    * Returns the rows as text, with the columns in their order; no rows for a statement that has none.
    * @throws SqlFailure; a connection that timed out or was cut stays closed
@@ -29,41 +29,43 @@ export interface Sql {
 }
 
 /** A connection that also takes any statement that a user types, and streams its rows. */
-export interface PersonalSql extends Sql {
+export interface InteractiveSqlConnection extends SqlConnection {
   /** For KILL QUERY on the same FE. */
   readonly id: number;
   readonly isClosed: () => boolean;
   /** @throws StatementError, SqlFailure */
-  answer(sql: string): Promise<Answer>;
+  answer(sql: string): Promise<StatementResult>;
 }
 
 /** The user that an error names, and the secrets that it must not contain. */
-interface Asker {
+interface ErrorContext {
   readonly user: string;
   readonly secrets: readonly string[];
 }
 
 /** Only errors of the server carry a sqlMessage; all others happened on the way there. */
-function failure(error: Error, { secrets, user }: Asker): SqlFailure {
-  const message = redact(error.message, secrets);
+function toSqlFailure(error: Error, { secrets, user }: ErrorContext): SqlFailure {
+  const message = redactText(error.message, secrets);
   return 'sqlMessage' in error
-    ? new SqlFailure(classify(error.message), `StarRocks answers: ${message}`, user)
+    ? new SqlFailure(classifySqlError(error.message), `StarRocks answers: ${message}`, user)
     : new SqlFailure('closed', `The connection to the FE ended: ${message}`);
 }
 
 /** Reads every value as text: types would round large ids and shift times into the runner's time zone. */
 const asText = (field: { string(): string | null }): string => field.string() ?? 'NULL';
 
-function ask(connection: Connection, sql: string, asker: Asker): Promise<SqlRow[]> {
+function queryRows(connection: Connection, sql: string, asker: ErrorContext): Promise<SqlRow[]> {
   return new Promise((resolve, reject) => {
     let isShort = false;
     const query = connection.query({ sql, rowsAsArray: true, typeCast: asText }, (error, rows, fields) => {
-      if (isShort || error?.message.startsWith(READS_ON)) {
+      if (isShort || error?.message.startsWith(SHORT_ROW_MESSAGE)) {
         // mysql2 may have lost its place in the answer.
         connection.destroy();
-        return reject(unreadable(redact(sql, asker.secrets), 'has a row with fewer values than columns'));
+        return reject(
+          unreadableAnswerError(redactText(sql, asker.secrets), 'has a row with fewer values than columns'),
+        );
       }
-      if (error !== null) return reject(failure(error, asker));
+      if (error !== null) return reject(toSqlFailure(error, asker));
       if (!Array.isArray(rows) || !Array.isArray(fields)) return resolve([]);
       const names = fields.map(field => field.name);
       const values = rows as unknown as readonly (readonly string[])[];
@@ -76,7 +78,7 @@ function ask(connection: Connection, sql: string, asker: Asker): Promise<SqlRow[
 }
 
 /** mysql2's error message if a row ends before its last column and no packet follows. */
-const READS_ON = 'Should not reach here';
+const SHORT_ROW_MESSAGE = 'Should not reach here';
 
 interface Packet {
   readonly offset: number;
@@ -100,10 +102,10 @@ function onShortRow(query: Query, found: () => void): void {
  * statements other than SELECT. No error contains the password.
  * @throws SqlFailure
  */
-export async function openSql(
+export async function logInOverStream(
   stream: Duplex,
-  { user, password, queryTimeoutMs, transport = 'plain' }: Credentials,
-): Promise<PersonalSql> {
+  { user, password, queryTimeoutMs, transport = 'plain' }: SqlCredentials,
+): Promise<InteractiveSqlConnection> {
   const secrets = password === null ? [] : [password];
   const asker = { user, secrets };
   const connection = createConnection({
@@ -130,7 +132,7 @@ export async function openSql(
   // Without this handler, an error at any time in the life of the connection would end the process.
   connection.on('error', () => undefined);
   const limited = <T>(work: Promise<T>, what: string): Promise<T> =>
-    deadline(work, {
+    withDeadline(work, {
       ms: queryTimeoutMs,
       late: () => {
         close();
@@ -139,17 +141,17 @@ export async function openSql(
       stops: [[closed.signal, () => new SqlFailure('closed', `This run closed the connection before ${what}.`)]],
     });
   try {
-    await limited(loggedIn(connection, asker), 'the login');
+    await limited(waitForLogin(connection, asker), 'the login');
   } catch (error) {
     close();
     throw error;
   }
-  const name = (sql: string) => redact(sql.startsWith('SET PASSWORD') ? 'SET PASSWORD' : sql, secrets);
+  const name = (sql: string) => redactText(sql.startsWith('SET PASSWORD') ? 'SET PASSWORD' : sql, secrets);
   return {
     id: connection.threadId ?? 0,
     isClosed: () => stream.destroyed || stream.readableEnded,
-    query: sql => limited(ask(connection, sql, asker), name(sql)),
-    answer: sql => answerTo({ connection, stream }, sql, onShortRow),
+    query: sql => limited(queryRows(connection, sql, asker), name(sql)),
+    answer: sql => streamStatement({ connection, stream }, sql, onShortRow),
     close,
   };
 }
@@ -160,18 +162,21 @@ export async function openSql(
  * @param connect opens a new stream to the FE's query_port
  * @throws SqlFailure, or the error of `connect`
  */
-export async function connectSql(connect: () => Promise<Duplex>, credentials: Credentials): Promise<PersonalSql> {
+export async function connectSql(
+  connect: () => Promise<Duplex>,
+  credentials: SqlCredentials,
+): Promise<InteractiveSqlConnection> {
   try {
-    return await openSql(await connect(), credentials);
+    return await logInOverStream(await connect(), credentials);
   } catch (error) {
     if (!(error instanceof SqlFailure) || error.fault !== 'plain-text') throw error;
-    return openSql(await connect(), { ...credentials, transport: 'tls' });
+    return logInOverStream(await connect(), { ...credentials, transport: 'tls' });
   }
 }
 
-function loggedIn(connection: Connection, asker: Asker): Promise<void> {
+function waitForLogin(connection: Connection, asker: ErrorContext): Promise<void> {
   return new Promise((resolve, reject) => {
     connection.once('connect', () => resolve());
-    connection.once('error', error => reject(failure(error, asker)));
+    connection.once('error', error => reject(toSqlFailure(error, asker)));
   });
 }

@@ -1,7 +1,7 @@
 import type { BackendRow, FrontendRow, Known } from '../world/world.ts';
 
 /** Everything that one survey of a cluster found, as plain data. */
-export interface ClusterSeen {
+export interface ClusterSurvey {
   /** `address:query_port` of the FE that answered. */
   readonly asked: string;
   readonly user: string;
@@ -14,19 +14,19 @@ export interface ClusterSeen {
   readonly backends: readonly BackendRow[];
   readonly compute_nodes: readonly BackendRow[];
   readonly tablets: Known<TabletHealth>;
-  readonly thin_tables: Known<ThinTables>;
+  readonly thin_tables: Known<LowReplicaTables>;
   /** Of a cluster on object storage; null if it has none. Absent if BEs hold the data. */
-  readonly volume?: Known<VolumeSeen | null>;
+  readonly volume?: Known<SurveyedVolume | null>;
   /** By BackendId. */
   readonly disks: Readonly<Record<string, Known<readonly StorageDisk[]>>>;
   /** Every setting of each FE, by address. */
-  readonly fe_settings: Readonly<Record<string, Known<Settings>>>;
+  readonly fe_settings: Readonly<Record<string, Known<SettingValues>>>;
   /** Older names of FE settings, which conf files may still use, with the present ones. */
-  readonly fe_aliases: Settings;
+  readonly fe_aliases: SettingValues;
   /** Global variables that differ from those of a new cluster. */
-  readonly variables?: Known<Settings>;
+  readonly variables?: Known<SettingValues>;
   /** Settings of each BE that differ from StarRocks' defaults, by BackendId. */
-  readonly be_settings: Known<Readonly<Record<string, Settings>>>;
+  readonly be_settings: Known<Readonly<Record<string, SettingValues>>>;
 }
 
 export interface TabletHealth {
@@ -38,16 +38,16 @@ export interface TabletHealth {
 }
 
 /** The default storage volume. */
-export interface VolumeSeen {
+export interface SurveyedVolume {
   readonly location: string;
   /** StarRocks shows secrets as asterisks. */
-  readonly properties: Settings;
+  readonly properties: SettingValues;
 }
 
-export type Settings = Readonly<Record<string, string>>;
+export type SettingValues = Readonly<Record<string, string>>;
 
 /** Tables whose new partitions get one or two replicas, without those of StarRocks itself. */
-export interface ThinTables {
+export interface LowReplicaTables {
   /** `database.table` */
   readonly one_replica: readonly string[];
   readonly two_replicas: readonly string[];

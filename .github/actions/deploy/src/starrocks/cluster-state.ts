@@ -1,28 +1,28 @@
 import type { Duplex } from 'node:stream';
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ToolKind } from '#compiler/contract/cluster-json.ts';
-import { deadline } from '../deadline.ts';
+import { withDeadline } from '../deadline.ts';
 import { DeployError } from '../error.ts';
-import { closedPort } from '../ssh/closed-port.ts';
+import { isPortClosed } from '../ssh/closed-port.ts';
 import { majority } from '../world/gates.ts';
-import { ROOT } from '../world/place.ts';
+import { ROOT_USER } from '../world/place.ts';
 import { isVoter, leaderRow } from '../world/row.ts';
-import { slowAnswer } from '../world/slow-answer.ts';
+import { timedOutAnswer } from '../world/slow-answer.ts';
 import { type ClusterRows, type Known, known, unknown } from '../world/world.ts';
-import { readDeclared, type ToRead } from './by-sql.ts';
-import type { Sql } from './client.ts';
+import { type DeclaredToRead, readDeclaredState } from './by-sql.ts';
+import type { SqlConnection } from './client.ts';
 import { httpGet } from './http-get.ts';
-import { type Account, aboutPassword, login, type SqlAccess } from './login.ts';
+import { isPasswordError, logInToFe, type SqlAccess, type SqlAccount } from './login.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
-import { checkRights } from './rights.ts';
-import { frontendRows } from './rows.ts';
+import { checkDeployRights } from './rights.ts';
+import { parseFrontendRows } from './rows.ts';
 import { errorClause, SqlFailure } from './sql-failure.ts';
-import { type TabletCounts, tabletCounts } from './tablet-health.ts';
-import { withReports } from './tablet-reports.ts';
-import { membersInUtc, SESSION_IN_UTC } from './utc.ts';
+import { parseTabletCounts, type TabletCounts } from './tablet-health.ts';
+import { withTabletReportTimes } from './tablet-reports.ts';
+import { parseMembersInUtc, SESSION_IN_UTC } from './utc.ts';
 
 /** A machine, with a function that opens streams through its SSH connection. */
-export interface Ask {
+export interface MachineRoute {
   readonly address: string;
   /** Its clock minus the runner's, in milliseconds. */
   readonly clock_skew_ms: number;
@@ -30,12 +30,12 @@ export interface Ask {
   readonly forward: (host: string, port: number) => Promise<Duplex>;
 }
 
-export interface AskOptions extends Account, ToRead {
+export interface NodeQueryOptions extends SqlAccount, DeclaredToRead {
   /** Time limit for all requests to one node together, in milliseconds. */
   readonly timeoutMs: number;
 }
 
-export interface FeOptions extends AskOptions {
+export interface FeQueryOptions extends NodeQueryOptions {
   readonly query_port: number;
 }
 
@@ -46,21 +46,21 @@ export interface FeOptions extends AskOptions {
  * @throws DeployError E_PASSWORD_WRONG, E_PASSWORD_MISSING or E_SQL_PRIVILEGE if the user is the reason
  */
 export async function observeCluster(
-  ask: readonly Ask[],
-  { query_port, ...options }: FeOptions,
+  ask: readonly MachineRoute[],
+  { query_port, ...options }: FeQueryOptions,
 ): Promise<Known<ClusterRows>> {
   const reasons: string[] = [];
   let leaderless: ClusterRows | null = null;
   let refused: unknown = null;
   for (const fe of ask) {
     try {
-      const found = await bounded(fe, query_port, options, connect => clusterRows(fe, connect, options));
-      const rows = await followed(found, ask, { query_port, ...options });
+      const found = await withNodeStreams(fe, query_port, options, connect => readClusterRows(fe, connect, options));
+      const rows = await confirmLeader(found, ask, { query_port, ...options });
       if (rows.leader !== null) return known(rows);
       leaderless ??= rows;
       reasons.push(`${fe.address}: none of its rows says LEADER`);
     } catch (error) {
-      if (aboutPassword(error) || (error instanceof SqlFailure && error.fault === 'no-privilege')) refused ??= error;
+      if (isPasswordError(error) || (error instanceof SqlFailure && error.fault === 'no-privilege')) refused ??= error;
       reasons.push(`${fe.address}: ${errorClause(error)}`);
     }
   }
@@ -79,16 +79,16 @@ export async function observeCluster(
  * @returns the rows, with each FE marked as not alive that answers but names another leader or none
  * @throws SqlFailure if no majority is left without these FEs
  */
-async function followed(
+async function confirmLeader(
   rows: ClusterRows,
-  ask: readonly Ask[],
-  { query_port, ...options }: FeOptions,
+  ask: readonly MachineRoute[],
+  { query_port, ...options }: FeQueryOptions,
 ): Promise<ClusterRows> {
   const voters = rows.frontends.filter(isVoter);
   const others = ask.filter(({ address }) => address !== rows.asked && voters.some(({ host }) => host === address));
   const strays = (
     await Promise.all(
-      others.map(async fe => ((await isStray(fe, rows.leader, query_port, options)) ? [fe.address] : [])),
+      others.map(async fe => ((await disputesLeader(fe, rows.leader, query_port, options)) ? [fe.address] : [])),
     )
   ).flat();
   if (strays.length > 0 && voters.length - strays.length < majority(voters.length)) {
@@ -105,21 +105,26 @@ async function followed(
  * Returns true if the FE accepts a login, but does not show this leader in time. An FE that accepts no login does not
  * count, because it may be starting.
  */
-async function isStray(fe: Ask, leader: string | null, port: number, options: AskOptions): Promise<boolean> {
+async function disputesLeader(
+  fe: MachineRoute,
+  leader: string | null,
+  port: number,
+  options: NodeQueryOptions,
+): Promise<boolean> {
   let answers = false;
   const look = async (connect: Connect) => {
-    const { sql } = await login({ connect, ...options });
+    const { sql } = await logInToFe({ connect, ...options });
     answers = true;
-    const frontends = frontendRows(await sql.query('SHOW FRONTENDS'));
+    const frontends = parseFrontendRows(await sql.query('SHOW FRONTENDS'));
     return frontends.length === 0 || leaderOf(frontends) !== leader;
   };
-  return bounded(fe, port, options, look).catch(() => answers);
+  return withNodeStreams(fe, port, options, look).catch(() => answers);
 }
 
 const leaderOf = (frontends: ClusterRows['frontends']): string | null => leaderRow(frontends)?.host ?? null;
 
 /** A healthy BE or monitoring tool answers a GET of this path with 200, and a BE also with `OK`. */
-const HEALTH = {
+const HEALTH_PATHS = {
   be: '/api/health',
   prometheus: '/-/ready',
   alertmanager: '/-/ready',
@@ -127,76 +132,83 @@ const HEALTH = {
 } as const;
 
 /**
- * Checks whether a node itself answers. FE, and the proxies in front of them: `SELECT 1`. All others: a GET of `HEALTH`. A closed
+ * Checks whether a node itself answers. FE, and the proxies in front of them: `SELECT 1`. All others: a GET of `HEALTH_PATHS`. A closed
  * port gives false; silence within the limit, or a machine that cannot be reached, gives unknown. Says nothing about
  * quorum: an FE that lost its leader still answers (seen).
  */
-export async function probe(
-  kind: 'fe' | ToolKind | keyof typeof HEALTH,
-  ask: Ask,
+export async function probeNode(
+  kind: 'fe' | ToolKind | keyof typeof HEALTH_PATHS,
+  ask: MachineRoute,
   port: number,
-  options: AskOptions,
+  options: NodeQueryOptions,
 ): Promise<Known<boolean>> {
   try {
     return known(
-      await bounded(ask, port, options, connect =>
-        kind in HEALTH
-          ? answersHttp(connect, kind as keyof typeof HEALTH, { host: ask.address, port })
+      await withNodeStreams(ask, port, options, connect =>
+        kind in HEALTH_PATHS
+          ? answersHttp(connect, kind as keyof typeof HEALTH_PATHS, { host: ask.address, port })
           : answersSql(connect, options),
       ),
     );
   } catch (error) {
-    if (error instanceof NoWay) return unknown(`cannot reach ${hostPort(ask.address, port)}: ${error.message}`);
-    if (error instanceof SqlFailure && error.fault === 'timeout') return slowAnswer(options.timeoutMs);
+    if (error instanceof SshRouteError) return unknown(`cannot reach ${hostPort(ask.address, port)}: ${error.message}`);
+    if (error instanceof SqlFailure && error.fault === 'timeout') return timedOutAnswer(options.timeoutMs);
     return known(false);
   }
 }
 
 /** Returns the access to one FE for long work: the time limit holds for each statement, and not for all together. */
-export function sqlAccessTo({ address, forward }: Ask, options: FeOptions): SqlAccess {
+export function sqlAccessTo({ address, forward }: MachineRoute, options: FeQueryOptions): SqlAccess {
   const { query_port, user, password, timeoutMs, volume } = options;
   const connect = () =>
     forward(address, query_port).catch(error => {
-      if (error instanceof DeployError || closedPort(error)) throw error;
+      if (error instanceof DeployError || isPortClosed(error)) throw error;
       throw new SqlFailure('closed', `${hostPort(address, query_port)} cannot be reached: ${error}`);
     });
   return { connect, user, password, timeoutMs, volume };
 }
 
 /** Runs `work` over a new connection to one FE. @throws also if the FE does not answer everything within the limit */
-export const inFeSession = <T>(
-  ask: Ask,
-  { query_port, ...options }: FeOptions,
-  work: (sql: Sql) => Promise<T>,
-): Promise<T> => bounded(ask, query_port, options, async connect => work((await login({ connect, ...options })).sql));
+export const withFeConnection = <T>(
+  ask: MachineRoute,
+  { query_port, ...options }: FeQueryOptions,
+  work: (sql: SqlConnection) => Promise<T>,
+): Promise<T> =>
+  withNodeStreams(ask, query_port, options, async connect => work((await logInToFe({ connect, ...options })).sql));
 
 /** Like `withFeConnection`, but returns null instead of an error. */
-export const askFe = <T>(ask: Ask, options: FeOptions, work: (sql: Sql) => Promise<T>): Promise<T | null> =>
-  inFeSession(ask, options, work).catch(() => null);
+export const queryFeOrNull = <T>(
+  ask: MachineRoute,
+  options: FeQueryOptions,
+  work: (sql: SqlConnection) => Promise<T>,
+): Promise<T | null> => withFeConnection(ask, options, work).catch(() => null);
 
 /** Like `withFeConnection`, but returns the reason instead of an error. */
-export const observeFe = <T>(ask: Ask, options: FeOptions, work: (sql: Sql) => Promise<T>): Promise<Known<T>> =>
-  inFeSession(ask, options, work).then(known, error => unknown(errorClause(error)));
+export const queryFeOrUnknown = <T>(
+  ask: MachineRoute,
+  options: FeQueryOptions,
+  work: (sql: SqlConnection) => Promise<T>,
+): Promise<Known<T>> => withFeConnection(ask, options, work).then(known, error => unknown(errorClause(error)));
 
 /** The SSH connection itself failed, so the state of the node is unknown. */
-class NoWay extends Error {}
+class SshRouteError extends Error {}
 
 type Connect = () => Promise<Duplex>;
 
 /** Runs `look` within the time limit, and then closes all streams that it opened, even one that opens later. */
-export async function bounded<T>(
-  { address, forward }: Ask,
+export async function withNodeStreams<T>(
+  { address, forward }: MachineRoute,
   port: number,
-  { timeoutMs }: Pick<AskOptions, 'timeoutMs'>,
+  { timeoutMs }: Pick<NodeQueryOptions, 'timeoutMs'>,
   look: (connect: Connect) => Promise<T>,
 ): Promise<T> {
   const streams: Duplex[] = [];
   let over = false;
   const connect = async () => {
     const stream = await forward(address, port).catch(error => {
-      throw closedPort(error)
+      throw isPortClosed(error)
         ? new SqlFailure('closed', `${hostPort(address, port)} is closed`)
-        : new NoWay(errorClause(error));
+        : new SshRouteError(errorClause(error));
     });
     // Without this handler, a stream that breaks while it is not read would end the process.
     stream.on('error', () => undefined);
@@ -206,21 +218,21 @@ export async function bounded<T>(
   };
   const late = () => new SqlFailure('timeout', `no answer within ${timeoutMs / 1000} s`);
   try {
-    return await deadline(look(connect), { ms: timeoutMs, late });
+    return await withDeadline(look(connect), { ms: timeoutMs, late });
   } finally {
     over = true;
     for (const stream of streams) stream.destroy();
   }
 }
 
-async function clusterRows(
-  { address: asked, clock_skew_ms }: Ask,
+async function readClusterRows(
+  { address: asked, clock_skew_ms }: MachineRoute,
   connect: Connect,
-  options: AskOptions,
+  options: NodeQueryOptions,
 ): Promise<ClusterRows> {
-  const session = await login({ connect, ...options });
+  const session = await logInToFe({ connect, ...options });
   const { sql, root_open, user_missing } = session;
-  if (options.user !== ROOT && !user_missing) await checkRights(sql, options.user);
+  if (options.user !== ROOT_USER && !user_missing) await checkDeployRights(sql, options.user);
   await sql.query(SESSION_IN_UTC);
   const fes = await sql.query('SHOW FRONTENDS');
   // During an election the answer may be empty instead of an error (seen).
@@ -228,10 +240,10 @@ async function clusterRows(
   const bes = await sql.query('SHOW BACKENDS');
   const cns = await sql.query('SHOW COMPUTE NODES');
   const now = Date.now() + clock_skew_ms;
-  const { frontends, ...others } = membersInUtc(fes, bes, cns, now);
-  const backends = [...withReports(others.backends, now), ...others.compute_nodes];
+  const { frontends, ...others } = parseMembersInUtc(fes, bes, cns, now);
+  const backends = [...withTabletReportTimes(others.backends, now), ...others.compute_nodes];
   const leader = leaderOf(frontends);
-  const totals = await totalsOf(sql, asked === leader, options);
+  const totals = await readTabletCounts(sql, asked === leader, options);
   return {
     asked,
     leader,
@@ -240,29 +252,33 @@ async function clusterRows(
     ...totals,
     root_open,
     user_missing,
-    ...(await readDeclared(session, options)),
+    ...(await readDeclaredState(session, options)),
   };
 }
 
 /** Each total is null if the user lacks the privilege OPERATE, which SHOW FRONTENDS does not need. */
-async function totalsOf(sql: Sql, isLeader: boolean, { timeoutMs }: AskOptions): Promise<TabletCounts> {
+async function readTabletCounts(
+  sql: SqlConnection,
+  isLeader: boolean,
+  { timeoutMs }: NodeQueryOptions,
+): Promise<TabletCounts> {
   const look = async () => {
     // The FE that is asked answers SHOW PROC itself, and a follower may lag.
     if (!isLeader) await sql.query(FORWARD_TO_LEADER);
-    return tabletCounts(await sql.query("SHOW PROC '/statistic'"));
+    return parseTabletCounts(await sql.query("SHOW PROC '/statistic'"));
   };
   // This statement walks over every tablet: if it is slow, the rows that are already here must not be lost.
   const late = () => new SqlFailure('timeout', 'slow');
-  return deadline(look(), { ms: timeoutMs / 4, late }).catch(() => tabletCounts([]));
+  return withDeadline(look(), { ms: timeoutMs / 4, late }).catch(() => parseTabletCounts([]));
 }
 
-async function answersSql(connect: Connect, options: AskOptions): Promise<boolean> {
+async function answersSql(connect: Connect, options: NodeQueryOptions): Promise<boolean> {
   try {
-    const { sql } = await login({ connect, ...options });
+    const { sql } = await logInToFe({ connect, ...options });
     return (await sql.query('SELECT 1')).length === 1;
   } catch (error) {
     // An FE that refuses a password is up.
-    if (aboutPassword(error)) return true;
+    if (isPasswordError(error)) return true;
     throw error;
   }
 }
@@ -271,9 +287,9 @@ const HEALTH_BYTES = 64 * 1024;
 
 async function answersHttp(
   connect: Connect,
-  kind: keyof typeof HEALTH,
+  kind: keyof typeof HEALTH_PATHS,
   place: { readonly host: string; readonly port: number },
 ): Promise<boolean> {
-  const { status, body } = await httpGet(await connect(), { ...place, path: HEALTH[kind] }, HEALTH_BYTES);
+  const { status, body } = await httpGet(await connect(), { ...place, path: HEALTH_PATHS[kind] }, HEALTH_BYTES);
   return status === 200 && (kind !== 'be' || /"status"\s*:\s*"OK"/i.test(body));
 }

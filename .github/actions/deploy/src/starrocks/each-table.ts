@@ -1,25 +1,25 @@
-import type { Sql } from './client.ts';
-import { type Ask, bounded, type FeOptions } from './cluster-state.ts';
-import { login, type SqlAccess } from './login.ts';
+import type { SqlConnection } from './client.ts';
+import { type FeQueryOptions, type MachineRoute, withNodeStreams } from './cluster-state.ts';
+import { logInToFe, type SqlAccess } from './login.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
-import { DATABASES, type DataTable, dataTables, tablesStatement } from './replicas.ts';
+import { type DataTable, parseDataTables, SHOW_PROC_DBS, showTablesStatement } from './replicas.ts';
 import { SqlFailure } from './sql-failure.ts';
 
 /** A statement about a single table takes a round trip, so several run at the same time. */
-const SESSIONS = 8;
+const PARALLEL_CONNECTIONS = 8;
 
 /** Opens a connection whose statements the leader answers, because the rows of a follower may be old. */
-async function withLeader(access: SqlAccess): Promise<Sql> {
-  const { sql } = await login(access);
+async function loginForwardingToLeader(access: SqlAccess): Promise<SqlConnection> {
+  const { sql } = await logInToFe(access);
   await sql.query(FORWARD_TO_LEADER);
   return sql;
 }
 
 /** Returns every table that has data on BEs, also those on which the user has no right. */
-export async function allTables(sql: Sql): Promise<DataTable[]> {
+export async function listDataTables(sql: SqlConnection): Promise<DataTable[]> {
   const found: DataTable[] = [];
-  for (const { DbId: id = '', DbName: name = '' } of await sql.query(DATABASES)) {
-    found.push(...dataTables(name, id, await sql.query(tablesStatement(id))));
+  for (const { DbId: id = '', DbName: name = '' } of await sql.query(SHOW_PROC_DBS)) {
+    found.push(...parseDataTables(name, id, await sql.query(showTablesStatement(id))));
   }
   return found;
 }
@@ -29,10 +29,10 @@ export async function allTables(sql: Sql): Promise<DataTable[]> {
  * @param open opens a connection that the leader answers, because a follower may lag; the caller closes it
  * @returns the answers in no order, without those of tables that are gone
  */
-export async function ofEachTable<T>(
+export async function queryEachTable<T>(
   tables: readonly DataTable[],
-  open: () => Promise<Sql>,
-  ask: (sql: Sql, table: DataTable) => Promise<T>,
+  open: () => Promise<SqlConnection>,
+  ask: (sql: SqlConnection, table: DataTable) => Promise<T>,
 ): Promise<T[]> {
   const left = tables[Symbol.iterator]();
   const answers: T[] = [];
@@ -48,7 +48,7 @@ export async function ofEachTable<T>(
       }
     }
   };
-  await Promise.all(Array.from({ length: Math.min(SESSIONS, tables.length) }, work));
+  await Promise.all(Array.from({ length: Math.min(PARALLEL_CONNECTIONS, tables.length) }, work));
   return answers;
 }
 
@@ -56,13 +56,13 @@ export async function ofEachTable<T>(
  * Runs `work` for each wanted table.
  * @returns null if the leader does not answer everything within the limit
  */
-export const askTables = <T>(
-  ask: Ask,
-  { query_port, ...options }: FeOptions,
+export const queryTablesOnLeader = <T>(
+  ask: MachineRoute,
+  { query_port, ...options }: FeQueryOptions,
   wanted: (table: DataTable) => boolean,
-  work: (sql: Sql, table: DataTable) => Promise<T>,
+  work: (sql: SqlConnection, table: DataTable) => Promise<T>,
 ): Promise<T[] | null> =>
-  bounded(ask, query_port, options, async connect => {
-    const open = () => withLeader({ connect, ...options });
-    return ofEachTable((await allTables(await open())).filter(wanted), open, work);
+  withNodeStreams(ask, query_port, options, async connect => {
+    const open = () => loginForwardingToLeader({ connect, ...options });
+    return queryEachTable((await listDataTables(await open())).filter(wanted), open, work);
   }).catch(() => null);

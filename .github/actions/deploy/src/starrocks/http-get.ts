@@ -1,7 +1,7 @@
 import { request } from 'node:http';
 import type { Duplex } from 'node:stream';
 
-interface Place {
+interface HttpTarget {
   readonly host: string;
   readonly port: number;
   readonly path: string;
@@ -12,7 +12,7 @@ interface Place {
 /** Sends a GET over an open stream. Rejects if the answer breaks off or is longer than `limit` characters. */
 export function httpGet(
   stream: Duplex,
-  place: Place,
+  place: HttpTarget,
   limit: number,
 ): Promise<{ readonly status: number; readonly body: string }> {
   return new Promise((resolve, reject) => {

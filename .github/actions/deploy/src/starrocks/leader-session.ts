@@ -1,25 +1,25 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hostPort } from '#compiler/contract/address.ts';
-import { deadline } from '../deadline.ts';
+import { withDeadline } from '../deadline.ts';
 import { DeployError } from '../error.ts';
-import type { Answer } from './answer.ts';
-import { connectSql, type PersonalSql } from './client.ts';
-import { type Ask, observeCluster } from './cluster-state.ts';
-import type { Account } from './login.ts';
-import { AGAIN, connectToAny, patiently } from './patience.ts';
+import type { StatementResult } from './answer.ts';
+import { connectSql, type InteractiveSqlConnection } from './client.ts';
+import { type MachineRoute, observeCluster } from './cluster-state.ts';
+import type { SqlAccount } from './login.ts';
+import { connectToAny, RETRY_AGAIN, withRetries } from './patience.ts';
 import { errorClause, isTransientFailure, SqlFailure } from './sql-failure.ts';
 import { SqlSession } from './sql-session.ts';
 
 /** The FEs of a cluster, and how a command in a terminal reaches their machines. */
-export interface FeWays {
+export interface FeRoutes {
   readonly addresses: readonly string[];
   readonly query_port: number;
   /** @throws DeployError if the machine cannot be reached */
-  readonly to: (address: string) => Promise<Ask>;
+  readonly to: (address: string) => Promise<MachineRoute>;
 }
 
-export interface SessionOptions extends Account {
-  readonly ways: FeWays;
+export interface LeaderSessionOptions extends SqlAccount {
+  readonly ways: FeRoutes;
   /** Time limit of a login and of each look for the leader, in milliseconds. */
   readonly timeoutMs: number;
   /** How long to wait for an election, in milliseconds. */
@@ -29,32 +29,32 @@ export interface SessionOptions extends Account {
   readonly say: (text: string) => void;
 }
 
-interface Open {
-  readonly sql: PersonalSql;
-  readonly ask: Ask;
+interface FeConnection {
+  readonly sql: InteractiveSqlConnection;
+  readonly ask: MachineRoute;
 }
 
 /** How long to wait for the other machines after the first is reached, because their FEs confirm the leader. */
-const OTHERS_MS = 1000;
+const OTHER_MACHINES_WAIT_MS = 1000;
 const PAUSE_MS = 1000;
 /** How long StarRocks may take to end a statement. */
 const CANCEL_MS = 5000;
 
 /** Matches statements that change only the session. Each new connection gets them again. */
-const OF_SESSION = /^\s*(use\b|set\s+(?!global\b|persist\b|password\b|property\b|default\b|@@global))/i;
+const SESSION_SETTING = /^\s*(use\b|set\s+(?!global\b|persist\b|password\b|property\b|default\b|@@global))/i;
 
 /** The session of the `sql` command. It connects to the leader, and finds the new one if its connection ends. */
 export class LeaderSession {
-  readonly #options: SessionOptions;
+  readonly #options: LeaderSessionOptions;
   readonly #session = new SqlSession({
     logIn: () => this.#logInToLeader(),
     // A mistyped statement must not cost the session. A connection that has ended is replaced before the next statement.
     disconnectsAfter: () => false,
   });
   readonly #settings: string[] = [];
-  #fe: Ask | null = null;
+  #fe: MachineRoute | null = null;
 
-  constructor(options: SessionOptions) {
+  constructor(options: LeaderSessionOptions) {
     this.#options = options;
   }
 
@@ -68,16 +68,16 @@ export class LeaderSession {
   }
 
   /** Logs in unless that is done. @throws DeployError */
-  connect(): Promise<PersonalSql> {
+  connect(): Promise<InteractiveSqlConnection> {
     if (this.#session.connection?.isClosed() === true) this.#session.disconnect();
     return this.#session.connect();
   }
 
   /** @throws StatementError in StarRocks' words, or DeployError */
-  async run(statement: string): Promise<Answer> {
+  async run(statement: string): Promise<StatementResult> {
     await this.connect();
     const answer = await this.#session.once(sql => sql.answer(statement));
-    if (OF_SESSION.test(statement)) this.#settings.push(statement);
+    if (SESSION_SETTING.test(statement)) this.#settings.push(statement);
     return answer;
   }
 
@@ -97,7 +97,7 @@ export class LeaderSession {
     this.#session.close();
   }
 
-  async #logInToLeader(): Promise<PersonalSql> {
+  async #logInToLeader(): Promise<InteractiveSqlConnection> {
     const { sql, ask } = await this.#waitForLeader();
     const isFirst = this.#fe === null;
     this.#fe = ask;
@@ -107,25 +107,28 @@ export class LeaderSession {
     return sql;
   }
 
-  #waitForLeader(): Promise<Open> {
+  #waitForLeader(): Promise<FeConnection> {
     const { ways, takesAny, patienceMs, say } = this.#options;
     let hasSaid = false;
-    return patiently<Open>({ limitMs: patienceMs, pauseMs: PAUSE_MS, shouldRetry: () => false }, async isLate => {
-      const asks = await reachedFes(ways);
-      const rows = await this.#rows(asks);
-      if (rows === 'may not look') return this.#any(asks);
-      const opened = rows.leader === null ? rows.why : await this.#leader(rows.leader, asks);
-      if (typeof opened !== 'string') return opened;
-      if (isLate()) {
-        if (!takesAny) throw new SqlFailure('no-leader', `No FE leads: ${opened}.`);
-        const any = await this.#any(asks);
-        say(`No FE leads. ${any.ask.address} answers, but only from its memory: try SHOW PROC '/frontends'.`);
-        return any;
-      }
-      if (!hasSaid) say(`No FE leads now. Waiting for at most ${patienceMs / 1000} s …`);
-      hasSaid = true;
-      return AGAIN;
-    });
+    return withRetries<FeConnection>(
+      { limitMs: patienceMs, pauseMs: PAUSE_MS, shouldRetry: () => false },
+      async isLate => {
+        const asks = await reachableFes(ways);
+        const rows = await this.#rows(asks);
+        if (rows === 'may not look') return this.#any(asks);
+        const opened = rows.leader === null ? rows.why : await this.#leader(rows.leader, asks);
+        if (typeof opened !== 'string') return opened;
+        if (isLate()) {
+          if (!takesAny) throw new SqlFailure('no-leader', `No FE leads: ${opened}.`);
+          const any = await this.#any(asks);
+          say(`No FE leads. ${any.ask.address} answers, but only from its memory: try SHOW PROC '/frontends'.`);
+          return any;
+        }
+        if (!hasSaid) say(`No FE leads now. Waiting for at most ${patienceMs / 1000} s …`);
+        hasSaid = true;
+        return RETRY_AGAIN;
+      },
+    );
   }
 
   /**
@@ -133,7 +136,7 @@ export class LeaderSession {
    * @returns the reason if it does not answer, which the other FEs may not have noticed yet
    * @throws SqlFailure if it refuses the login
    */
-  async #leader(address: string, asks: readonly Ask[]): Promise<Open | string> {
+  async #leader(address: string, asks: readonly MachineRoute[]): Promise<FeConnection | string> {
     // The leader may be known only by a name, which the other machines can resolve.
     const [asked] = asks;
     const ask = asks.find(one => one.address === address) ?? (asked && { ...asked, address });
@@ -147,7 +150,7 @@ export class LeaderSession {
   }
 
   /** @throws DeployError if the password is wrong */
-  async #rows(asks: readonly Ask[]): Promise<{ leader: string | null; why: string } | 'may not look'> {
+  async #rows(asks: readonly MachineRoute[]): Promise<{ leader: string | null; why: string } | 'may not look'> {
     const { ways, user, password, timeoutMs } = this.#options;
     try {
       const rows = await observeCluster(asks, { query_port: ways.query_port, user, password, timeoutMs });
@@ -160,16 +163,16 @@ export class LeaderSession {
     }
   }
 
-  #any(asks: readonly Ask[]): Promise<Open> {
+  #any(asks: readonly MachineRoute[]): Promise<FeConnection> {
     return connectToAny(asks, async ask => ({ ask, sql: await this.#logIn(ask) }));
   }
 
-  async #logIn(ask: Ask): Promise<PersonalSql> {
+  async #logIn(ask: MachineRoute): Promise<InteractiveSqlConnection> {
     const { ways, user, password, timeoutMs } = this.#options;
     const closed = (why: unknown) =>
       new SqlFailure('closed', `${hostPort(ask.address, ways.query_port)} cannot be reached: ${why}.`);
     const connect = () =>
-      deadline(ask.forward(ask.address, ways.query_port), { ms: timeoutMs, late: () => closed('no answer') }).catch(
+      withDeadline(ask.forward(ask.address, ways.query_port), { ms: timeoutMs, late: () => closed('no answer') }).catch(
         error => {
           // ssh2 has errors of its own for a closed port.
           throw error instanceof DeployError ? error : closed(error instanceof Error ? error.message : error);
@@ -189,8 +192,8 @@ export class LeaderSession {
 }
 
 /** Returns the FEs whose machines answer soon after the first one. @throws DeployError if none is reached */
-export async function reachedFes({ addresses, to }: FeWays): Promise<readonly Ask[]> {
-  const asks: Ask[] = [];
+export async function reachableFes({ addresses, to }: FeRoutes): Promise<readonly MachineRoute[]> {
+  const asks: MachineRoute[] = [];
   const failures: DeployError[] = [];
   const tries = addresses.map(address =>
     to(address).then(
@@ -203,7 +206,7 @@ export async function reachedFes({ addresses, to }: FeWays): Promise<readonly As
   );
   const all = Promise.all(tries);
   const first = Promise.race(tries.map(one => one.then(() => (asks.length > 0 ? null : all))));
-  await Promise.race([all, first.then(() => sleep(OTHERS_MS, null, { ref: false }))]);
+  await Promise.race([all, first.then(() => sleep(OTHER_MACHINES_WAIT_MS, null, { ref: false }))]);
   if (asks.length > 0 || failures[0] === undefined) return asks;
   throw failures[0];
 }

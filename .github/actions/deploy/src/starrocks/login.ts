@@ -2,26 +2,26 @@ import type { Duplex } from 'node:stream';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../error.ts';
 import { passwordHash } from '../safe-text/password-hash.ts';
-import { closedPort } from '../ssh/closed-port.ts';
-import { ROOT } from '../world/place.ts';
-import { connectSql, type Sql } from './client.ts';
+import { isPortClosed } from '../ssh/closed-port.ts';
+import { ROOT_USER } from '../world/place.ts';
+import { connectSql, type SqlConnection } from './client.ts';
 import { SqlFailure } from './sql-failure.ts';
 import type { VolumeSettings } from './storage-volume.ts';
 
 /** The StarRocks user as which a run logs in. */
-export interface Account {
+export interface SqlAccount {
   readonly user: string;
   /** The password that the user has or should get; null or '' for none. */
   readonly password: string | null;
 }
 
-export const accountOf = ({ user = ROOT }: Pick<ClusterJson, 'user'>, password: string | null): Account => ({
+export const sqlAccountOf = ({ user = ROOT_USER }: Pick<ClusterJson, 'user'>, password: string | null): SqlAccount => ({
   user,
   password,
 });
 
 /** How a run reaches one FE. */
-export interface SqlAccess extends Account {
+export interface SqlAccess extends SqlAccount {
   /** Opens a new stream to the FE's query_port. Closing the SQL connection closes it. */
   readonly connect: () => Promise<Duplex>;
   /** Time limit of the login and of each statement, in milliseconds. */
@@ -30,8 +30,8 @@ export interface SqlAccess extends Account {
   readonly volume?: VolumeSettings | undefined;
 }
 
-export interface Login {
-  readonly sql: Sql;
+export interface SqlLogin {
+  readonly sql: SqlConnection;
   /** True if this run has a password, but root could log in without one. */
   readonly root_open: boolean;
   /** True if StarRocks denies access to the user, and root has logged in instead. */
@@ -43,23 +43,26 @@ export interface Login {
  * with the same password, then with none.
  * @throws DeployError E_PASSWORD_WRONG, E_PASSWORD_MISSING, or a SqlFailure that is not about the password
  */
-export async function login(access: SqlAccess): Promise<Login> {
+export async function logInToFe(access: SqlAccess): Promise<SqlLogin> {
   const { user } = access;
   const password = access.password || null;
-  const own = await attempt(access, { user, password });
+  const own = await tryLogin(access, { user, password });
   if (own !== null) return { sql: own, root_open: false, user_missing: false };
-  if (password === null) throw passwordMissing(user);
-  const user_missing = user !== ROOT;
-  const root = user_missing ? await attempt(access, { user: ROOT, password }) : null;
+  if (password === null) throw passwordMissingError(user);
+  const user_missing = user !== ROOT_USER;
+  const root = user_missing ? await tryLogin(access, { user: ROOT_USER, password }) : null;
   if (root !== null) return { sql: root, root_open: false, user_missing };
-  const open = await attempt(access, { user: ROOT, password: null });
-  if (open === null) throw passwordWrong(user);
+  const open = await tryLogin(access, { user: ROOT_USER, password: null });
+  if (open === null) throw passwordWrongError(user);
   return { sql: open, root_open: true, user_missing };
 }
 
-/** Runs `work` over a new connection, and closes that afterwards. @throws as `login` does, or the error of `work` */
-export async function withLogin<T>(access: SqlAccess, work: (session: Login) => Promise<T>): Promise<T> {
-  const session = await login(access);
+/**
+ * Runs `work` over a new connection, and closes that afterwards.
+ * @throws as `logInToFe` does, or the error of `work`
+ */
+export async function withFeLogin<T>(access: SqlAccess, work: (session: SqlLogin) => Promise<T>): Promise<T> {
+  const session = await logInToFe(access);
   try {
     return await work(session);
   } finally {
@@ -68,12 +71,12 @@ export async function withLogin<T>(access: SqlAccess, work: (session: Login) => 
 }
 
 /** Returns null if the FE denies access. */
-async function attempt({ connect, timeoutMs }: SqlAccess, account: Account): Promise<Sql | null> {
+async function tryLogin({ connect, timeoutMs }: SqlAccess, account: SqlAccount): Promise<SqlConnection | null> {
   try {
     return await connectSql(connect, { ...account, queryTimeoutMs: timeoutMs });
   } catch (error) {
     if (error instanceof SqlFailure && error.fault === 'access-denied') return null;
-    if (closedPort(error)) throw new SqlFailure('closed', "The FE's query_port is closed.");
+    if (isPortClosed(error)) throw new SqlFailure('closed', "The FE's query_port is closed.");
     throw error;
   }
 }
@@ -83,7 +86,7 @@ async function attempt({ connect, timeoutMs }: SqlAccess, account: Account): Pro
  * because an FE of 4.0 or later writes the whole statement into its log.
  * @throws SqlFailure without the hash, which StarRocks quotes in some of its errors
  */
-export async function setPassword(sql: Sql, password: string): Promise<void> {
+export async function setPassword(sql: SqlConnection, password: string): Promise<void> {
   try {
     await sql.query(`SET PASSWORD = '${passwordHash(password)}'`);
   } catch (error) {
@@ -92,24 +95,24 @@ export async function setPassword(sql: Sql, password: string): Promise<void> {
   }
 }
 
-const passwordMissing = (user: string) =>
+const passwordMissingError = (user: string) =>
   new DeployError({
     code: 'E_PASSWORD_MISSING',
     message: `The StarRocks user ${user} has a password, but this run was given none.`,
     hint: 'Set starrocks.password in cluster.yaml, and give the run that environment variable or secret.',
   });
 
-const passwordWrong = (user: string) =>
+const passwordWrongError = (user: string) =>
   new DeployError({
     code: 'E_PASSWORD_WRONG',
-    message: `The StarRocks user ${user} has another password than the one given to this run${user === ROOT ? '' : ', or does not exist'}.`,
+    message: `The StarRocks user ${user} has another password than the one given to this run${user === ROOT_USER ? '' : ', or does not exist'}.`,
     hint: `If it was changed, put the new one into the secret or the environment variable that this run reads it from.${
-      user === ROOT
+      user === ROOT_USER
         ? ''
         : ` If ${user} does not exist, put root's password there: the next deploy creates the user with it.`
     }`,
   });
 
 /** Returns true if only another password helps; the answer is the same on every FE of a cluster. */
-export const aboutPassword = (error: unknown): error is DeployError =>
+export const isPasswordError = (error: unknown): error is DeployError =>
   error instanceof DeployError && /^E_PASSWORD_/.test(error.problem.code);

@@ -4,45 +4,45 @@ import { isIP } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import aws4 from 'aws4';
-import { deadline } from '../deadline.ts';
+import { withDeadline } from '../deadline.ts';
 import { DeployError } from '../error.ts';
-import type { Ask } from './cluster-state.ts';
-import { type VolumeSettings, withScheme } from './storage-volume.ts';
+import type { MachineRoute } from './cluster-state.ts';
+import { endpointWithScheme, type VolumeSettings } from './storage-volume.ts';
 
-export interface Keys {
+export interface StorageKeys {
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
   readonly sessionToken?: string;
   readonly region: string;
 }
 
-export interface Answer {
+export interface StorageResponse {
   readonly status: number;
   readonly body: string;
   /** The body as bytes, for objects that are not text. */
   readonly bytes: Buffer;
 }
 
-interface Request {
+interface StorageRequest {
   readonly method: string;
   readonly url: URL;
   readonly body?: string | Buffer;
   readonly headers?: Readonly<Record<string, string>>;
   /** null: without a signature. */
-  readonly keys: Keys | null;
+  readonly keys: StorageKeys | null;
   /** For which service of AWS the signature is; `s3` by default. */
   readonly service?: 'sts';
 }
 
 /** Object storage, as one machine reaches it. */
-export interface Service {
+export interface StorageService {
   readonly endpoint: URL;
   /** Opens a connection to the endpoint, and sends nothing. */
   open(): Promise<unknown>;
-  send(request: Request): Promise<Answer>;
+  send(request: StorageRequest): Promise<StorageResponse>;
 }
 
-export interface ServiceOptions {
+export interface StorageOptions {
   /** The key of cluster.yaml that describes the storage. */
   readonly key: 'shared_data' | 'backup';
   /** For all requests together, in milliseconds. */
@@ -54,11 +54,11 @@ export interface ServiceOptions {
  * @returns null if the location names no single endpoint, as with a name service of HDFS
  * @throws DeployError E_STORAGE if the machine does not reach the storage, or what `work` throws
  */
-export async function withStorage<T>(
-  ask: Ask,
+export async function withStorageService<T>(
+  ask: MachineRoute,
   settings: VolumeSettings,
-  { key, timeoutMs }: ServiceOptions,
-  work: (service: Service) => Promise<T>,
+  { key, timeoutMs }: StorageOptions,
+  work: (service: StorageService) => Promise<T>,
 ): Promise<T | null> {
   const endpoint = endpointOf(settings);
   if (endpoint === null) return null;
@@ -69,13 +69,13 @@ export async function withStorage<T>(
     streams.push(stream);
     return stream;
   };
-  const service: Service = {
+  const service: StorageService = {
     endpoint,
     open: () => open(endpoint),
-    send: async request => send(await open(request.url), request),
+    send: async request => sendRequest(await open(request.url), request),
   };
   try {
-    return await deadline(work(service), {
+    return await withDeadline(work(service), {
       ms: timeoutMs,
       late: () => new Error(`no answer within ${timeoutMs / 1000} s`),
     });
@@ -84,7 +84,7 @@ export async function withStorage<T>(
     throw new DeployError({
       code: 'E_STORAGE',
       host: ask.address,
-      message: `${ask.address} cannot reach the object storage at ${endpoint.origin === 'null' ? endpoint.host : endpoint.origin}: ${reasonOf(error)}.`,
+      message: `${ask.address} cannot reach the object storage at ${endpoint.origin === 'null' ? endpoint.host : endpoint.origin}: ${connectionFailureText(error)}.`,
       hint: `Check the endpoint under \`${key}\`, and that this machine may connect there.${endpoint.protocol === 'http:' ? ' If it takes only TLS, write `https://` before it.' : ''}`,
     });
   } finally {
@@ -92,7 +92,7 @@ export async function withStorage<T>(
   }
 }
 
-const reasonOf = (error: unknown): string => {
+const connectionFailureText = (error: unknown): string => {
   const { code = '', message } = error as NodeJS.ErrnoException;
   const unknownIssuer = /SELF_SIGNED|UNABLE_TO/.test(code);
   return `${message.replace(/\.$/, '')}${unknownIssuer ? ' (name its certificate in the run’s NODE_EXTRA_CA_CERTS)' : ''}`;
@@ -106,7 +106,8 @@ function endpointOf({ location, properties }: VolumeSettings): URL | null {
   const byDefault = { s3: aws, gs: 'https://storage.googleapis.com' }[scheme];
   const endpoint = properties[ENDPOINTS[scheme] ?? ''] || byDefault;
   if (endpoint === undefined) return null;
-  const text = scheme === 's3' ? withScheme(endpoint, properties) : endpoint.replace(/^(?!https?:\/\/)/i, 'https://');
+  const text =
+    scheme === 's3' ? endpointWithScheme(endpoint, properties) : endpoint.replace(/^(?!https?:\/\/)/i, 'https://');
   return URL.canParse(text) ? new URL(text) : null;
 }
 
@@ -118,23 +119,23 @@ const ENDPOINTS: Readonly<Record<string, string>> = {
 };
 
 /** Returns the bucket and the folder of a location such as `s3://bucket/a/folder`. */
-export function placeOf(location: string): { readonly bucket: string; readonly folder: string } {
+export function parseS3Location(location: string): { readonly bucket: string; readonly folder: string } {
   const [, bucket = '', folder = ''] = /^s3:\/\/([^/]+)\/*(.*?)\/*$/.exec(location) ?? [];
   return { bucket, folder };
 }
 
 /** Returns the URLs of a bucket: path style, then virtual-hosted style, because some services know only the second. */
-export function addressesOf(endpoint: URL, bucket: string): string[] {
+export function bucketUrls(endpoint: URL, bucket: string): string[] {
   const named = new URL(endpoint);
   named.hostname = `${bucket}.${endpoint.hostname}`;
   return [`${endpoint.origin}/${bucket}`, ...(isIP(endpoint.hostname) === 0 ? [named.origin] : [])];
 }
 
 /** Returns the name of an object as the path of a URL. */
-export const urlPath = (name: string): string => `/${name.split('/').map(encodeURIComponent).join('/')}`;
+export const objectUrlPath = (name: string): string => `/${name.split('/').map(encodeURIComponent).join('/')}`;
 
 /** Returns the keys of cluster.yaml. With a role, they only serve to assume it: see `BucketLogin`. */
-export function keysOf({ properties, secrets }: VolumeSettings): Keys | null {
+export function storageKeysOf({ properties, secrets }: VolumeSettings): StorageKeys | null {
   const all: Readonly<Record<string, string>> = { ...properties, ...secrets };
   const { 'aws.s3.access_key': id, 'aws.s3.secret_key': secret, 'aws.s3.session_token': token } = all;
   if (id === undefined || secret === undefined) return null;
@@ -142,9 +143,9 @@ export function keysOf({ properties, secrets }: VolumeSettings): Keys | null {
   return { accessKeyId: id, secretAccessKey: secret, region, ...(token && { sessionToken: token }) };
 }
 
-const LONGEST = 64 * 2 ** 20;
+const MAX_RESPONSE_BYTES = 64 * 2 ** 20;
 
-function send(stream: Duplex, request: Request): Promise<Answer> {
+function sendRequest(stream: Duplex, request: StorageRequest): Promise<StorageResponse> {
   const { method, url, body = '', headers: own = {}, keys, service = 's3' } = request;
   const { host, hostname } = url;
   const path = `${url.pathname}${url.search}`;
@@ -164,7 +165,7 @@ function send(stream: Duplex, request: Request): Promise<Answer> {
       response.on('data', chunk => {
         chunks.push(chunk);
         length += chunk.length;
-        if (length > LONGEST) stream.destroy();
+        if (length > MAX_RESPONSE_BYTES) stream.destroy();
       });
       response.on('end', () => {
         const bytes = Buffer.concat(chunks);
@@ -178,15 +179,15 @@ function send(stream: Duplex, request: Request): Promise<Answer> {
 }
 
 /** Returns true if a retry may succeed: the service is busy, or has an internal error. */
-export const isPassing = ({ status, body }: Answer): boolean =>
+export const isTransientResponse = ({ status, body }: StorageResponse): boolean =>
   [408, 429, 500, 502, 503, 504].includes(status) ||
   (status >= 400 && /<Code>(RequestTimeout|Throttling|OperationAborted)</.test(body));
 
 /** Pauses between retries while a person waits for the first result. */
-export const SHORT_PAUSES_MS: readonly number[] = [100, 300, 900];
+export const SHORT_RETRY_PAUSES_MS: readonly number[] = [100, 300, 900];
 
 /** Returns `NoSuchBucket: The specified bucket does not exist`. The rest of an S3 error quotes the request, with the key's id. */
-export const errorOf = ({ body }: Answer): string =>
+export const storageErrorText = ({ body }: StorageResponse): string =>
   ['Code', 'Message']
     .flatMap(name => new RegExp(`<${name}>([^<]{1,300})`).exec(body)?.slice(1) ?? [])
     .join(': ')

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isTransientFailure, SqlFailure } from './sql-failure.ts';
 
 /** When and for how long an attempt is repeated. */
-export interface Patience {
+export interface RetryPolicy {
   /** No attempt is repeated after this time. With 0 there is only one. */
   readonly limitMs: number;
   readonly pauseMs: number;
@@ -11,26 +11,26 @@ export interface Patience {
 }
 
 /** An election takes 2 to 3 s after a stop, 40 to 50 s after a cut (seen). */
-export const ELECTION: Patience = { limitMs: 90_000, pauseMs: 500 };
+export const ELECTION_RETRY: RetryPolicy = { limitMs: 90_000, pauseMs: 500 };
 
 /** An attempt returns this if it is to be repeated. */
-export const AGAIN = Symbol('again');
+export const RETRY_AGAIN = Symbol('again');
 
 /**
  * Repeats an attempt as the policy says: by default while the metadata lock is taken, no FE leads, or none answers.
- * @param attempt may return `AGAIN` until `isLate` says that the limit is over
+ * @param attempt may return `RETRY_AGAIN` until `isLate` says that the limit is over
  * @throws the error of the last attempt
  */
-export async function patiently<T>(
-  { limitMs, pauseMs, shouldRetry = isTransientFailure }: Patience,
-  attempt: (isLate: () => boolean) => Promise<T | typeof AGAIN>,
+export async function withRetries<T>(
+  { limitMs, pauseMs, shouldRetry = isTransientFailure }: RetryPolicy,
+  attempt: (isLate: () => boolean) => Promise<T | typeof RETRY_AGAIN>,
 ): Promise<T> {
   const end = performance.now() + limitMs;
   const isLate = () => performance.now() >= end;
   for (;;) {
     try {
       const result = await attempt(isLate);
-      if (result !== AGAIN) return result;
+      if (result !== RETRY_AGAIN) return result;
     } catch (error) {
       if (isLate() || !(await shouldRetry(error))) throw error;
     }

@@ -1,13 +1,13 @@
 import { DeployError } from '../error.ts';
 import { type Known, known, unknown } from '../world/world.ts';
-import type { Sql } from './client.ts';
-import { type Ask, bounded, type FeOptions } from './cluster-state.ts';
-import { aboutPassword, login, type SqlAccess, setPassword } from './login.ts';
-import { AGAIN, ELECTION, type Patience, patiently } from './patience.ts';
+import type { SqlConnection } from './client.ts';
+import { type FeQueryOptions, type MachineRoute, withNodeStreams } from './cluster-state.ts';
+import { isPasswordError, logInToFe, type SqlAccess, setPassword } from './login.ts';
+import { ELECTION_RETRY, RETRY_AGAIN, type RetryPolicy, withRetries } from './patience.ts';
 import { errorClause } from './sql-failure.ts';
 
 /** How a run reaches one FE, whatever its user's password is. */
-type SqlWay = Omit<SqlAccess, 'password'>;
+type AccessWithoutPassword = Omit<SqlAccess, 'password'>;
 
 export interface PasswordChange {
   /** The password that the run was given; null for none. */
@@ -15,28 +15,31 @@ export interface PasswordChange {
   readonly wanted: string;
 }
 
-interface Opened {
-  readonly sql: Sql;
+interface PasswordLogin {
+  readonly sql: SqlConnection;
   /** The password that the user has on this FE; null for none. */
   readonly password: string | null;
 }
 
 /** Polls for the new password faster than other statements poll for their effect. */
-const PATIENCE: Patience = { ...ELECTION, pauseMs: 200 };
+const PASSWORD_RETRY: RetryPolicy = { ...ELECTION_RETRY, pauseMs: 200 };
 
 /**
  * Logs in with the first of these passwords that the FE takes, or with none.
  * @returns null if the FE takes none of them
  * @throws SqlFailure that is not about the password
  */
-async function openWithAny(way: SqlWay, passwords: readonly (string | null)[]): Promise<Opened | null> {
+async function logInWithAny(
+  way: AccessWithoutPassword,
+  passwords: readonly (string | null)[],
+): Promise<PasswordLogin | null> {
   for (const password of new Set(passwords)) {
     try {
-      const { sql, root_open, user_missing } = await login({ ...way, password });
+      const { sql, root_open, user_missing } = await logInToFe({ ...way, password });
       if (!user_missing) return { sql, password: root_open ? null : password };
       sql.close();
     } catch (error) {
-      if (!aboutPassword(error)) throw error;
+      if (!isPasswordError(error)) throw error;
     }
   }
   return null;
@@ -47,11 +50,11 @@ async function openWithAny(way: SqlWay, passwords: readonly (string | null)[]): 
  * @returns the password, null for none; `another` if the FE takes none of them; unknown if it does not answer
  */
 export const findPassword = (
-  fe: Ask,
-  { query_port, ...options }: FeOptions,
+  fe: MachineRoute,
+  { query_port, ...options }: FeQueryOptions,
   passwords: readonly (string | null)[],
 ): Promise<Known<string | null> | 'another'> =>
-  bounded(fe, query_port, options, connect => openWithAny({ connect, ...options }, passwords)).then(
+  withNodeStreams(fe, query_port, options, connect => logInWithAny({ connect, ...options }, passwords)).then(
     opened => (opened === null ? 'another' : known(opened.password)),
     error => unknown(errorClause(error)),
   );
@@ -62,14 +65,14 @@ export const findPassword = (
  * @throws DeployError if StarRocks refuses it, or the time limit ends
  */
 export async function replacePassword(
-  way: SqlWay,
+  way: AccessWithoutPassword,
   { old, wanted }: PasswordChange,
-  patience = PATIENCE,
+  patience = PASSWORD_RETRY,
 ): Promise<void> {
   let accepted = false;
-  return patiently(patience, async isLate => {
-    const opened = await openWithAny(way, accepted ? [wanted, old] : [old, wanted]);
-    if (opened === null) throw changedMeanwhile(way.user);
+  return withRetries(patience, async isLate => {
+    const opened = await logInWithAny(way, accepted ? [wanted, old] : [old, wanted]);
+    if (opened === null) throw changedMeanwhileError(way.user);
     try {
       if (opened.password === wanted) return;
       if (!accepted) await setPassword(opened.sql, wanted);
@@ -77,8 +80,8 @@ export async function replacePassword(
     } finally {
       opened.sql.close();
     }
-    if (isLate()) throw withoutEffect(way.user);
-    return AGAIN;
+    if (isLate()) throw noEffectError(way.user);
+    return RETRY_AGAIN;
   });
 }
 
@@ -88,16 +91,16 @@ export async function replacePassword(
  * @returns what `wanted` lacks, or null
  */
 export const passwordWeakness = (
-  fe: Ask,
-  { query_port, ...options }: FeOptions,
+  fe: MachineRoute,
+  { query_port, ...options }: FeQueryOptions,
   wanted: string,
 ): Promise<string | null> =>
-  bounded(fe, query_port, options, async connect => {
-    const opened = await openWithAny({ connect, ...options }, [options.password]);
-    return opened === null ? null : lackOf(wanted, opened.sql);
+  withNodeStreams(fe, query_port, options, async connect => {
+    const opened = await logInWithAny({ connect, ...options }, [options.password]);
+    return opened === null ? null : checkPasswordRule(wanted, opened.sql);
   });
 
-async function lackOf(password: string, sql: Sql): Promise<string | null> {
+async function checkPasswordRule(password: string, sql: SqlConnection): Promise<string | null> {
   const rows = await sql.query("ADMIN SHOW FRONTEND CONFIG LIKE 'enable_validate_password'");
   if (rows[0]?.['Value'] !== 'true') return null;
   if (password.length < 8) return 'has fewer than 8 characters';
@@ -106,14 +109,14 @@ async function lackOf(password: string, sql: Sql): Promise<string | null> {
     : 'lacks a digit, a lowercase letter or an uppercase letter';
 }
 
-const changedMeanwhile = (user: string) =>
+const changedMeanwhileError = (user: string) =>
   new DeployError({
     code: 'E_PASSWORD_WRONG',
     message: `Somebody else has changed the password of ${user} meanwhile.`,
     hint: `Ask who works on this cluster. Then give this run the password that ${user} has now.`,
   });
 
-const withoutEffect = (user: string) =>
+const noEffectError = (user: string) =>
   new DeployError({
     code: 'E_SQL_NOT_DONE',
     message: `StarRocks accepted the new password of ${user} without an error, but still takes the old one.`,

@@ -1,6 +1,6 @@
-import type { WideTable } from '../world/world.ts';
+import type { HighReplicaTable } from '../world/world.ts';
 import { sqlName } from './quoting.ts';
-import { Columns, type SqlRow } from './rows.ts';
+import { RowColumns, type SqlRow } from './rows.ts';
 
 /** A table, or a materialized view, whose data lies on BEs. */
 export interface DataTable {
@@ -13,26 +13,26 @@ export interface DataTable {
 }
 
 /** StarRocks' own database, whose tables it repairs and changes as it needs. */
-export const OWN_DATABASE = '_statistics_';
+export const STATISTICS_DATABASE = '_statistics_';
 
 /** SHOW PROC and ADMIN SHOW list every table, whatever the user's rights on it; information_schema does not. */
-export const DATABASES = "SHOW PROC '/dbs'";
+export const SHOW_PROC_DBS = "SHOW PROC '/dbs'";
 
 /** Keeps only the digits of an id, so that no value can leave the quotes of a statement. */
-export const digits = (id: string): string => id.replace(/\D/g, '');
+export const digitsOnly = (id: string): string => id.replace(/\D/g, '');
 
-export const tablesStatement = (databaseId: string): string => `SHOW PROC '/dbs/${digits(databaseId)}'`;
+export const showTablesStatement = (databaseId: string): string => `SHOW PROC '/dbs/${digitsOnly(databaseId)}'`;
 
 /** Leaves out views and external tables, which have no tablets. */
-export const dataTables = (database: string, databaseId: string, rows: readonly SqlRow[]): DataTable[] =>
+export const parseDataTables = (database: string, databaseId: string, rows: readonly SqlRow[]): DataTable[] =>
   rows
     .filter(({ Type: type }) => type === 'OLAP' || type === 'MATERIALIZED_VIEW')
     .map(({ TableName: table = '', TableId: id = '', Type: type }) => ({
-      ...{ database, table, path: `${digits(databaseId)}/${digits(id)}` },
+      ...{ database, table, path: `${digitsOnly(databaseId)}/${digitsOnly(id)}` },
       materialized: type === 'MATERIALIZED_VIEW',
     }));
 
-export const tableName = ({ database, table }: DataTable): string => sqlName(database, table);
+export const quotedTableName = ({ database, table }: DataTable): string => sqlName(database, table);
 
 export const partitionsStatement = ({ path }: Pick<DataTable, 'path'>): string => `SHOW PROC '/dbs/${path}/partitions'`;
 
@@ -43,7 +43,7 @@ export const partitionsStatement = ({ path }: Pick<DataTable, 'path'>): string =
 export function partitionsByReplicas(rows: readonly SqlRow[]): ReadonlyMap<number, ReadonlySet<string>> {
   const found = new Map<number, Set<string>>();
   for (const row of rows) {
-    const columns = new Columns("SHOW PROC '/dbs/…/partitions'", row);
+    const columns = new RowColumns("SHOW PROC '/dbs/…/partitions'", row);
     const replicas = columns.number('ReplicationNum');
     // A partition that grows has several rows.
     found.set(replicas, (found.get(replicas) ?? new Set()).add(columns.text('PartitionName')));
@@ -55,7 +55,7 @@ export function partitionsByReplicas(rows: readonly SqlRow[]): ReadonlyMap<numbe
  * Describes a table by the partition with the most replicas.
  * @param rows of `partitionsStatement`
  */
-export const wideTable = (table: DataTable, rows: readonly SqlRow[]): WideTable => ({
+export const widestPartitionOf = (table: DataTable, rows: readonly SqlRow[]): HighReplicaTable => ({
   ...{ database: table.database, table: table.table },
   replicas: Math.max(0, ...partitionsByReplicas(rows).keys()),
   kind: table.materialized ? 'view' : rows.some(row => row['PartitionKey'] !== '') ? 'partitioned' : 'whole',
@@ -66,14 +66,14 @@ export const wideTable = (table: DataTable, rows: readonly SqlRow[]): WideTable 
  * @param partitions null for all
  */
 export const replicasStatement = (table: DataTable, partitions: ReadonlySet<string> | null): string =>
-  `ADMIN SHOW REPLICA STATUS FROM ${tableName(table)}${partitions === null ? '' : ` PARTITION (${[...partitions].map(name => sqlName(name)).join(', ')})`} WHERE STATUS != "MISSING"`;
+  `ADMIN SHOW REPLICA STATUS FROM ${quotedTableName(table)}${partitions === null ? '' : ` PARTITION (${[...partitions].map(name => sqlName(name)).join(', ')})`} WHERE STATUS != "MISSING"`;
 
 /**
  * Counts the tablets on a BE that would have too few healthy replicas without it.
  * @param rows every replica that exists
  * @param wanted how many replicas each of these tablets should have
  */
-export function scarceWithout(backendId: string, rows: readonly SqlRow[], wanted: number): number {
+export function countScarceTablets(backendId: string, rows: readonly SqlRow[], wanted: number): number {
   const tablets = new Map<string, { here: boolean; healthy: number }>();
   for (const { TabletId: id = '', BackendId: be, Status: status } of rows) {
     const tablet = tablets.get(id) ?? { here: false, healthy: 0 };

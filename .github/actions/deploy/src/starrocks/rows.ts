@@ -1,12 +1,12 @@
 import { shortIpv6 } from '#compiler/contract/address.ts';
 import { DeployError } from '../error.ts';
-import { type BackendRow, type ClusterRows, type FrontendRow, MAPPED } from '../world/world.ts';
+import { type BackendRow, type ClusterRows, type FrontendRow, IPV4_MAPPED_PREFIX } from '../world/world.ts';
 
 /** A row as text, with the columns in the order of the answer. */
 export type SqlRow = Readonly<Record<string, string>>;
 
 /** Finds columns by lower-case name, because their order and number differ between releases (3.5 put Id first). */
-export class Columns {
+export class RowColumns {
   readonly #statement: string;
   readonly #values: ReadonlyMap<string, string>;
 
@@ -57,33 +57,33 @@ export class Columns {
   }
 
   #unreadable(what: string): never {
-    throw unreadable(this.#statement, what);
+    throw unreadableAnswerError(this.#statement, what);
   }
 }
 
 /** @param what a phrase that says what is wrong with the answer, such as `has no column IP` */
-export const unreadable = (statement: string, what: string): DeployError =>
+export const unreadableAnswerError = (statement: string, what: string): DeployError =>
   new DeployError({
     code: 'E_SQL_COLUMNS',
     message: `The answer to ${statement} ${what}.`,
-    hint: OTHER_RELEASE,
+    hint: UNSUPPORTED_RELEASE_HINT,
   });
 
 /** The hint for an answer that no known release gives. */
-export const OTHER_RELEASE =
+export const UNSUPPORTED_RELEASE_HINT =
   'This tool supports StarRocks 2.5 to 4.x. If the cluster runs one of these releases, report a bug with its number.';
 
 /**
  * Normalizes an IPv6 address. StarRocks keeps it as it was typed, or as Java prints it for a host name, and treats all
  * spellings as one (NetUtils.isSameIP).
  */
-function hostOf(row: Columns): string {
+function hostOf(row: RowColumns): string {
   const host = row.text('IP');
-  return host.startsWith(MAPPED) ? host : (shortIpv6(host.replace(/%.*/, '')) ?? host);
+  return host.startsWith(IPV4_MAPPED_PREFIX) ? host : (shortIpv6(host.replace(/%.*/, '')) ?? host);
 }
 
-function frontend(raw: SqlRow): FrontendRow {
-  const row = new Columns('SHOW FRONTENDS', raw);
+function parseFrontend(raw: SqlRow): FrontendRow {
+  const row = new RowColumns('SHOW FRONTENDS', raw);
   return {
     name: row.text('Name'),
     host: hostOf(row),
@@ -102,24 +102,24 @@ function frontend(raw: SqlRow): FrontendRow {
   };
 }
 
-function backend(raw: SqlRow): BackendRow {
-  const row = new Columns('SHOW BACKENDS', raw);
+function parseBackend(raw: SqlRow): BackendRow {
+  const row = new RowColumns('SHOW BACKENDS', raw);
   return {
     id: row.text('BackendId'),
-    ...bothKinds(row),
+    ...sharedColumns(row),
     tablet_num: row.number('TabletNum'),
     location: row.textOr('Location', ''),
     raw,
   };
 }
 
-function computeNode(raw: SqlRow): BackendRow {
-  const row = new Columns('SHOW COMPUTE NODES', raw);
-  return { computes: true, id: row.text('ComputeNodeId'), ...bothKinds(row), tablet_num: 0, location: '', raw };
+function parseComputeNode(raw: SqlRow): BackendRow {
+  const row = new RowColumns('SHOW COMPUTE NODES', raw);
+  return { computes: true, id: row.text('ComputeNodeId'), ...sharedColumns(row), tablet_num: 0, location: '', raw };
 }
 
 /** Reads the columns that BEs and compute nodes share. */
-const bothKinds = (row: Columns): Omit<BackendRow, 'id' | 'tablet_num' | 'location' | 'raw'> => ({
+const sharedColumns = (row: RowColumns): Omit<BackendRow, 'id' | 'tablet_num' | 'location' | 'raw'> => ({
   host: hostOf(row),
   heartbeat_port: row.number('HeartbeatPort'),
   be_port: row.number('BePort'),
@@ -138,25 +138,25 @@ const bothKinds = (row: Columns): Omit<BackendRow, 'id' | 'tablet_num' | 'locati
  * Reads the rows of SHOW FRONTENDS, of any release from 2.5 on.
  * @throws DeployError E_SQL_COLUMNS with the column that is missing or cannot be read
  */
-export const frontendRows = (rows: readonly SqlRow[]): FrontendRow[] => rows.map(frontend);
+export const parseFrontendRows = (rows: readonly SqlRow[]): FrontendRow[] => rows.map(parseFrontend);
 
 /**
  * Reads the rows of SHOW BACKENDS, of any release from 2.5 on.
  * @throws DeployError E_SQL_COLUMNS with the column that is missing or cannot be read
  */
-export const backendRows = (rows: readonly SqlRow[]): BackendRow[] => rows.map(backend);
+export const parseBackendRows = (rows: readonly SqlRow[]): BackendRow[] => rows.map(parseBackend);
 
 /**
  * Reads the rows of SHOW COMPUTE NODES, of any release from 2.5 on.
  * @throws DeployError E_SQL_COLUMNS with the column that is missing or cannot be read
  */
-export const computeNodeRows = (rows: readonly SqlRow[]): BackendRow[] => rows.map(computeNode);
+export const parseComputeNodeRows = (rows: readonly SqlRow[]): BackendRow[] => rows.map(parseComputeNode);
 
 /** Reads the answer to `SELECT is_role_in_session(…), …`: whether the session has one of these roles. */
-export const hasRole = (rows: readonly SqlRow[]): boolean => rows.some(row => Object.values(row).includes('1'));
+export const sessionHasRole = (rows: readonly SqlRow[]): boolean => rows.some(row => Object.values(row).includes('1'));
 
 /** Reads the row `Total` of SHOW PROC '/statistic'; null for each number that is missing. */
-export function tabletTotals(
+export function parseTabletTotals(
   rows: readonly SqlRow[],
 ): Pick<ClusterRows, 'unhealthy_tablets' | 'inconsistent_tablets' | 'tablets' | 'replicas'> {
   const total = Object.entries(rows.find(row => Object.values(row).includes('Total')) ?? {});

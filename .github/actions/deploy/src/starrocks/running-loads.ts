@@ -1,23 +1,23 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { plural } from '#compiler/diagnostics/counted.ts';
 import { BE_STOP_SECONDS } from '#compiler/emit/stop-time.ts';
-import type { Sql } from './client.ts';
-import { digits } from './replicas.ts';
+import type { SqlConnection } from './client.ts';
+import { digitsOnly } from './replicas.ts';
 import { noRowsIfGone } from './sql-failure.ts';
 
 /** A committed transaction has chosen its replicas for good, and needs only a majority of them. */
 const UNCOMMITTED = new Set(['PREPARE', 'PREPARED']);
 
 /** Ids of the open transactions, by the id of their database. Each INSERT and each load is one. */
-export type Loads = ReadonlyMap<string, readonly string[]>;
+export type OpenLoads = ReadonlyMap<string, readonly string[]>;
 
 /** @param databases null for all */
-export async function readLoads(sql: Sql, databases: readonly string[] | null): Promise<Loads> {
+export async function readOpenLoads(sql: SqlConnection, databases: readonly string[] | null): Promise<OpenLoads> {
   const ids = databases ?? (await sql.query("SHOW PROC '/transactions'")).map(row => row['DbId'] ?? '');
   const found = new Map<string, string[]>();
   for (const id of ids) {
     // The database may have been dropped in the meantime.
-    const rows = await sql.query(`SHOW PROC '/transactions/${digits(id)}/running'`).catch(noRowsIfGone);
+    const rows = await sql.query(`SHOW PROC '/transactions/${digitsOnly(id)}/running'`).catch(noRowsIfGone);
     const open = rows.filter(row => UNCOMMITTED.has(row['TransactionStatus'] ?? ''));
     if (open.length > 0)
       found.set(
@@ -29,7 +29,7 @@ export async function readLoads(sql: Sql, databases: readonly string[] | null): 
 }
 
 /** Gets the progress of an operation, and may cancel it. */
-export interface Watcher {
+export interface OperationWatcher {
   readonly told?: ((progress: string) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -42,7 +42,7 @@ interface Timing {
 }
 
 /** Waits for the loads that began before a BE left or came back. A BE itself waits only for those that it coordinates. */
-export class LoadWaits {
+export class LoadWaiter {
   readonly #timing: Timing;
   /** Transactions that have outlasted one wait, so that they hold up no second BE. */
   readonly #overdue = new Set<string>();
@@ -58,19 +58,19 @@ export class LoadWaits {
 
   /** @param read returns null if the leader does not answer */
   async wait(
-    read: (databases: readonly string[] | null) => Promise<Loads | null>,
-    { told, signal }: Watcher = {},
+    read: (databases: readonly string[] | null) => Promise<OpenLoads | null>,
+    { told, signal }: OperationWatcher = {},
   ): Promise<void> {
     const { limitMs, leastMs, pollMs } = this.#timing;
     const began = performance.now();
     const isOver = () => performance.now() - began >= limitMs || signal?.aborted === true;
     let first = await read(null);
     while (first === null && !isOver()) first = await sleep(pollMs).then(() => read(null));
-    let left = only(first ?? new Map(), id => !this.#overdue.has(id));
+    let left = filterLoads(first ?? new Map(), id => !this.#overdue.has(id));
     while (left.size > 0 && !isOver()) {
       await sleep(pollMs);
       const before = new Set(idsOf(left));
-      left = only((await read([...left.keys()])) ?? left, id => before.has(id));
+      left = filterLoads((await read([...left.keys()])) ?? left, id => before.has(id));
       if (left.size > 0 && performance.now() - began >= leastMs) told?.(`${plural(idsOf(left).length, 'load')} left`);
     }
     if (signal?.aborted === true) return;
@@ -79,9 +79,9 @@ export class LoadWaits {
   }
 }
 
-const idsOf = (loads: Loads): string[] => [...loads.values()].flat();
+const idsOf = (loads: OpenLoads): string[] => [...loads.values()].flat();
 
-const only = (loads: Loads, isWanted: (id: string) => boolean): Loads =>
+const filterLoads = (loads: OpenLoads, isWanted: (id: string) => boolean): OpenLoads =>
   new Map(
     [...loads].map(([database, ids]) => [database, ids.filter(isWanted)] as const).filter(([, ids]) => ids.length > 0),
   );

@@ -1,15 +1,15 @@
-import type { Sql } from './client.ts';
-import type { Ask, FeOptions } from './cluster-state.ts';
-import { askTables } from './each-table.ts';
+import type { SqlConnection } from './client.ts';
+import type { FeQueryOptions, MachineRoute } from './cluster-state.ts';
+import { queryTablesOnLeader } from './each-table.ts';
 import {
+  countScarceTablets,
   type DataTable,
   partitionsByReplicas,
   partitionsStatement,
   replicasStatement,
-  scarceWithout,
 } from './replicas.ts';
 
-type Counts = Readonly<Record<string, number>>;
+type CountsByBackend = Readonly<Record<string, number>>;
 
 /**
  * Counts the tablets that would have too few healthy replicas without each of these BEs. The answer walks over every
@@ -17,21 +17,29 @@ type Counts = Readonly<Record<string, number>>;
  * @param ids BackendIds
  * @returns counts by BackendId; {} if the FE does not answer everything within the limit
  */
-export async function observeScarceTablets(ask: Ask, ids: readonly string[], options: FeOptions): Promise<Counts> {
+export async function observeScarceTablets(
+  ask: MachineRoute,
+  ids: readonly string[],
+  options: FeQueryOptions,
+): Promise<CountsByBackend> {
   // ADMIN SHOW REPLICA STATUS refuses materialized views.
   const isTable = ({ materialized }: DataTable) => !materialized;
-  const counts = await askTables(ask, options, isTable, (sql, table) => scarceIn(sql, table, ids));
+  const counts = await queryTablesOnLeader(ask, options, isTable, (sql, table) => countScarceInTable(sql, table, ids));
   if (counts === null) return {};
   return Object.fromEntries(ids.map(id => [id, counts.reduce((sum, one) => sum + (one[id] ?? 0), 0)]));
 }
 
 /** Only the partitions tell how many replicas there should be. */
-async function scarceIn(sql: Sql, table: DataTable, ids: readonly string[]): Promise<Counts> {
+async function countScarceInTable(
+  sql: SqlConnection,
+  table: DataTable,
+  ids: readonly string[],
+): Promise<CountsByBackend> {
   const groups = partitionsByReplicas(await sql.query(partitionsStatement(table)));
   const counts = new Map(ids.map(id => [id, 0]));
   for (const [wanted, partitions] of groups) {
     const rows = await sql.query(replicasStatement(table, groups.size === 1 ? null : partitions));
-    for (const id of ids) counts.set(id, (counts.get(id) ?? 0) + scarceWithout(id, rows, wanted));
+    for (const id of ids) counts.set(id, (counts.get(id) ?? 0) + countScarceTablets(id, rows, wanted));
   }
   return Object.fromEntries(counts);
 }

@@ -1,22 +1,22 @@
 import { DeployError } from '../error.ts';
-import type { SetSettings } from '../world/by-sql/settings.ts';
-import { asWritten, isShownAs } from '../world/conf-values.ts';
-import { isAt } from '../world/world.ts';
-import type { Sql } from './client.ts';
-import { type SqlAccess, withLogin } from './login.ts';
-import { ELECTION, patiently } from './patience.ts';
-import { backendRows, computeNodeRows, type SqlRow } from './rows.ts';
+import type { SetSettingsStatement } from '../world/by-sql/settings.ts';
+import { matchesShownValue, toConfSyntax } from '../world/conf-values.ts';
+import { isBackendAt } from '../world/world.ts';
+import type { SqlConnection } from './client.ts';
+import { type SqlAccess, withFeLogin } from './login.ts';
+import { ELECTION_RETRY, withRetries } from './patience.ts';
+import { parseBackendRows, parseComputeNodeRows, type SqlRow } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
 
-type Values = ReadonlyMap<string, string>;
+type SettingMap = ReadonlyMap<string, string>;
 
 export interface SettingAccess extends SqlAccess {
   /** Tries to give settings to this FE alone. Those that it lacks afterwards go by SQL, and reach all FEs. */
-  readonly setAlone?: (values: SetSettings['settings']) => Promise<void>;
+  readonly setAlone?: (values: SetSettingsStatement['settings']) => Promise<void>;
 }
 
 /** Records the changes to a node so far, also those of a failed attempt, so that they can be undone. */
-export interface Given {
+export interface AppliedSettings {
   /** The values that the node had before. */
   readonly before: Record<string, string>;
   /** Whether any value went by SQL. */
@@ -29,80 +29,91 @@ export interface Given {
  * @param given is filled with the changes as they are made
  * @throws DeployError E_SETTING if the node needs a restart for a setting, E_SETTING_VALUE if it needs another value
  */
-export async function setLive(
+export async function applyLiveSettings(
   access: SettingAccess,
-  statement: SetSettings,
-  patience = ELECTION,
-  given: Given = { before: {}, bySql: false },
+  statement: SetSettingsStatement,
+  patience = ELECTION_RETRY,
+  given: AppliedSettings = { before: {}, bySql: false },
 ): Promise<void> {
   const names = Object.keys(statement.settings);
-  await patiently(patience, () =>
-    withLogin(access, async ({ sql }) => {
-      const way = await wayTo(sql, statement);
+  await withRetries(patience, () =>
+    withFeLogin(access, async ({ sql }) => {
+      const way = await settingStatementsFor(sql, statement);
       let now = await way.read(names);
-      for (const name of missing(now, statement)) {
+      for (const name of differingSettings(now, statement)) {
         const old = now.get(name);
-        if (old !== undefined && QUOTABLE.test(old)) given.before[name] ??= asWritten(old);
+        if (old !== undefined && QUOTABLE.test(old)) given.before[name] ??= toConfSyntax(old);
       }
-      if (access.setAlone !== undefined && missing(now, statement).length > 0) {
+      if (access.setAlone !== undefined && differingSettings(now, statement).length > 0) {
         await access.setAlone(statement.settings);
         now = await way.read(names);
       }
-      for (const name of missing(now, statement)) {
+      for (const name of differingSettings(now, statement)) {
         given.bySql = true;
-        await set(sql, way, name, statement);
+        await applySetting(sql, way, name, statement);
       }
       now = await way.read(names);
-      const [name] = missing(now, statement);
-      if (name !== undefined) throw refused(statement, name, `it still has ${now.get(name) ?? 'no such setting'}`);
+      const [name] = differingSettings(now, statement);
+      if (name !== undefined)
+        throw settingRefusedError(statement, name, `it still has ${now.get(name) ?? 'no such setting'}`);
     }),
   );
 }
 
 /** How settings of one node are read and set. */
-interface Way {
+interface SettingStatements {
   /** @param names of settings that the node should have */
-  readonly read: (names: readonly string[]) => Promise<Values>;
+  readonly read: (names: readonly string[]) => Promise<SettingMap>;
   readonly setting: (name: string, value: string) => string;
 }
 
-async function wayTo(sql: Sql, { service, node }: SetSettings): Promise<Way> {
+async function settingStatementsFor(
+  sql: SqlConnection,
+  { service, node }: SetSettingsStatement,
+): Promise<SettingStatements> {
   if (service === 'starrocks-fe') {
     return {
       // Only the FE that is asked answers, with its own values.
       read: async names => {
-        const rows = await Promise.all(names.map(name => sql.query(`ADMIN SHOW FRONTEND CONFIG LIKE ${text(name)}`)));
+        const rows = await Promise.all(
+          names.map(name => sql.query(`ADMIN SHOW FRONTEND CONFIG LIKE ${quoteSetting(name)}`)),
+        );
         return valuesOf(rows.flat(), 'Key', 'Value');
       },
-      setting: (name, value) => `ADMIN SET FRONTEND CONFIG (${text(name)} = ${text(value)})`,
+      setting: (name, value) => `ADMIN SET FRONTEND CONFIG (${quoteSetting(name)} = ${quoteSetting(value)})`,
     };
   }
   const rows = [
-    ...backendRows(await sql.query('SHOW BACKENDS')),
-    ...computeNodeRows(await sql.query('SHOW COMPUTE NODES')),
+    ...parseBackendRows(await sql.query('SHOW BACKENDS')),
+    ...parseComputeNodeRows(await sql.query('SHOW COMPUTE NODES')),
   ];
-  const id = Number(rows.find(row => isAt(row, node))?.id ?? -1);
+  const id = Number(rows.find(row => isBackendAt(row, node))?.id ?? -1);
   return {
     read: async names => {
-      const list = names.map(text).join(', ');
+      const list = names.map(quoteSetting).join(', ');
       const found = `SELECT NAME, VALUE FROM information_schema.be_configs WHERE BE_ID = ${id} AND NAME IN (${list})`;
       return valuesOf(await sql.query(found), 'NAME', 'VALUE');
     },
     setting: (name, value) =>
-      `UPDATE information_schema.be_configs SET VALUE = ${text(value)} WHERE NAME = ${text(name)} AND BE_ID = ${id}`,
+      `UPDATE information_schema.be_configs SET VALUE = ${quoteSetting(value)} WHERE NAME = ${quoteSetting(name)} AND BE_ID = ${id}`,
   };
 }
 
-const valuesOf = (rows: readonly SqlRow[], name: string, value: string): Values =>
+const valuesOf = (rows: readonly SqlRow[], name: string, value: string): SettingMap =>
   new Map(rows.map(row => [row[name] ?? '', row[value] ?? '']));
 
-const missing = (values: Values, { settings }: SetSettings): string[] =>
+const differingSettings = (values: SettingMap, { settings }: SetSettingsStatement): string[] =>
   Object.entries(settings).flatMap(([name, value]) => {
     const shown = values.get(name);
-    return shown !== undefined && isShownAs(shown, value) ? [] : [name];
+    return shown !== undefined && matchesShownValue(shown, value) ? [] : [name];
   });
 
-async function set(sql: Sql, way: Way, name: string, statement: SetSettings): Promise<void> {
+async function applySetting(
+  sql: SqlConnection,
+  way: SettingStatements,
+  name: string,
+  statement: SetSettingsStatement,
+): Promise<void> {
   try {
     await sql.query(way.setting(name, statement.settings[name] ?? ''));
   } catch (error) {
@@ -110,8 +121,8 @@ async function set(sql: Sql, way: Way, name: string, statement: SetSettings): Pr
     if (error instanceof SqlFailure && error.fault === 'partly') return;
     if (!(error instanceof SqlFailure) || !['refused', 'does-not-exist'].includes(error.fault)) throw error;
     throw BAD_VALUE.test(error.message)
-      ? badValue(statement, name, error.message)
-      : refused(statement, name, error.message);
+      ? badValueError(statement, name, error.message)
+      : settingRefusedError(statement, name, error.message);
   }
 }
 
@@ -121,12 +132,16 @@ const BAD_VALUE = /failed to set config|invalid value of config/i;
 const QUOTABLE = /^[^"'\\$`\p{Cc}]*$/u;
 
 /** The planner lets only such names and values through. */
-function text(value: string): string {
+function quoteSetting(value: string): string {
   if (!QUOTABLE.test(value)) throw new Error('a setting with quotes or escapes was to be set live');
   return `"${value}"`;
 }
 
-const refused = ({ service, node, settings }: SetSettings, name: string, why: string): DeployError =>
+const settingRefusedError = (
+  { service, node, settings }: SetSettingsStatement,
+  name: string,
+  why: string,
+): DeployError =>
   new DeployError({
     code: 'E_SETTING',
     host: node.host,
@@ -134,7 +149,7 @@ const refused = ({ service, node, settings }: SetSettings, name: string, why: st
     hint: 'Deploy again: the node restarts then.',
   });
 
-const badValue = ({ service, node, settings }: SetSettings, name: string, why: string): DeployError =>
+const badValueError = ({ service, node, settings }: SetSettingsStatement, name: string, why: string): DeployError =>
   new DeployError({
     code: 'E_SETTING_VALUE',
     host: node.host,

@@ -1,5 +1,5 @@
-import { ROOT } from '../world/place.ts';
-import { type Ask, type AskOptions, bounded } from './cluster-state.ts';
+import { ROOT_USER } from '../world/place.ts';
+import { type MachineRoute, type NodeQueryOptions, withNodeStreams } from './cluster-state.ts';
 import { httpGet } from './http-get.ts';
 import { SqlFailure } from './sql-failure.ts';
 
@@ -10,16 +10,16 @@ const ANSWER_BYTES = 64 * 1024;
  * users other than root (SetConfigAction.java), or on an FE without plain HTTP. The caller reads the values back.
  * @throws SqlFailure if the FE does not answer in time
  */
-export async function setOnOneFe(
-  ask: Ask,
+export async function applySettingsToOneFe(
+  ask: MachineRoute,
   values: Readonly<Record<string, string>>,
-  { http_port: port, ...options }: AskOptions & { readonly http_port: number },
+  { http_port: port, ...options }: NodeQueryOptions & { readonly http_port: number },
 ): Promise<void> {
-  if (options.user !== ROOT) return;
+  if (options.user !== ROOT_USER) return;
   const path = `/api/_set_config?${new URLSearchParams(values)}`;
-  const place = { host: ask.address, port, path, auth: `${ROOT}:${options.password ?? ''}` };
+  const place = { host: ask.address, port, path, auth: `${ROOT_USER}:${options.password ?? ''}` };
   try {
-    await bounded(ask, port, options, async connect => httpGet(await connect(), place, ANSWER_BYTES));
+    await withNodeStreams(ask, port, options, async connect => httpGet(await connect(), place, ANSWER_BYTES));
   } catch (error) {
     if (error instanceof SqlFailure && error.fault === 'timeout') throw error;
   }

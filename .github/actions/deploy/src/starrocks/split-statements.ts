@@ -4,7 +4,7 @@ export interface TypedStatement {
   readonly vertical: boolean;
 }
 
-export interface Typed {
+export interface SplitInput {
   readonly statements: readonly TypedStatement[];
   /** The text after the last complete statement. */
   readonly rest: string;
@@ -33,7 +33,7 @@ const PART = new RegExp(
 );
 
 /** Splits what a person has typed into statements. StarRocks knows no `#` comments, so they are left out, as `mysql` does. */
-export function splitStatements(text: string): Typed {
+export function splitStatements(text: string): SplitInput {
   const statements: TypedStatement[] = [];
   let begin = 0;
   /** The statement up to its last `#` comment, and where it goes on. */
@@ -56,7 +56,7 @@ export function splitStatements(text: string): Typed {
 }
 
 /** Finds the quote, comment or body in which a text ends: the sign that opens it, and its offset. */
-export function openPart(text: string): { readonly sign: string; readonly index: number } {
+export function findUnclosedPart(text: string): { readonly sign: string; readonly index: number } {
   let index = 0;
   for (const part of text.matchAll(PART)) index = part.index;
   return { sign: /^(\/\*|\$\$|.)/.exec(text.slice(index))?.[0] ?? '', index };

@@ -1,8 +1,8 @@
 import { DeployError, type Problem } from '../error.ts';
-import { redact } from '../safe-text/redact.ts';
-import { type Fault, passes } from './texts.ts';
+import { redactText } from '../safe-text/redact.ts';
+import { isTransientFault, type SqlFault } from './texts.ts';
 
-const advice: Record<Fault, Pick<Problem, 'code' | 'hint'>> = {
+const ADVICE_BY_FAULT: Record<SqlFault, Pick<Problem, 'code' | 'hint'>> = {
   'access-denied': {
     code: 'E_SQL_LOGIN',
     hint: 'Check the StarRocks password that this run was given.',
@@ -34,13 +34,13 @@ const advice: Record<Fault, Pick<Problem, 'code' | 'hint'>> = {
 
 /** A statement, a login or a connection to an FE failed. */
 export class SqlFailure extends DeployError {
-  readonly fault: Fault;
+  readonly fault: SqlFault;
   readonly #user: string;
 
   /** @param user the user that the hint about a missing privilege names; root never lacks one */
-  constructor(fault: Fault, message: string, user = 'root') {
-    const { code, hint } = advice[fault];
-    super({ code, hint: fault === 'no-privilege' ? `${hint}${grantOf(message, user)}` : hint, message });
+  constructor(fault: SqlFault, message: string, user = 'root') {
+    const { code, hint } = ADVICE_BY_FAULT[fault];
+    super({ code, hint: fault === 'no-privilege' ? `${hint}${grantStatementsFor(message, user)}` : hint, message });
     this.name = 'SqlFailure';
     this.fault = fault;
     this.#user = user;
@@ -48,15 +48,16 @@ export class SqlFailure extends DeployError {
 
   /** Returns the same failure with these secrets struck out. */
   without(secrets: readonly string[]): SqlFailure {
-    return new SqlFailure(this.fault, redact(this.message, secrets), this.#user);
+    return new SqlFailure(this.fault, redactText(this.message, secrets), this.#user);
   }
 }
 
 /** Returns true if the same statement may succeed later: the metadata lock is taken, no FE leads, or none answers. */
-export const isTransientFailure = (error: unknown): boolean => error instanceof SqlFailure && passes(error.fault);
+export const isTransientFailure = (error: unknown): boolean =>
+  error instanceof SqlFailure && isTransientFault(error.fault);
 
 /** Returns the statements that give the user the privilege that StarRocks names; NODE comes only with a role. */
-function grantOf(message: string, user: string): string {
+function grantStatementsFor(message: string, user: string): string {
   const [, privilege = 'NODE', on] = /the ([A-Z ]+)\b.* privilege\(s\) on (.+?) for this/.exec(message) ?? [];
   return privilege === 'NODE'
     ? `\`GRANT cluster_admin TO '${user}'\`, then \`SET DEFAULT ROLE ALL TO '${user}'\`.`
@@ -77,7 +78,7 @@ export const errorClause = (error: unknown): string =>
 export const errorHeadline = (error: unknown): string => errorClause(error).replace(/\.?\s*[\r\n].*/s, '');
 
 /** Returns only StarRocks' own words of a message, on one line and without the one or two full stops at their end. */
-export const clause = (message: string): string =>
+export const starrocksMessageClause = (message: string): string =>
   message
     .replace(/^StarRocks answers: /, '')
     .replace(/\s+/g, ' ')

@@ -1,11 +1,11 @@
 import type { Duplex } from 'node:stream';
 import { type Known, known, unknown } from '../world/world.ts';
-import { type Credentials, connectSql } from './client.ts';
+import { connectSql, type SqlCredentials } from './client.ts';
 import type { SqlRow } from './rows.ts';
-import { clause } from './sql-failure.ts';
+import { starrocksMessageClause } from './sql-failure.ts';
 import { SqlSession } from './sql-session.ts';
 
-interface ReaderOptions extends Credentials {
+interface ReaderOptions extends SqlCredentials {
   /** Opens a new stream to the FE's query_port. */
   readonly connect: () => Promise<Duplex>;
   /** `performance.now()` after which no further statement is sent. */
@@ -16,7 +16,7 @@ interface ReaderOptions extends Credentials {
  * Reads from one FE, one statement after the other, until its time is over. A statement that fails costs only its own
  * answer: after a timeout the next one gets a new connection.
  */
-export class SqlReader extends SqlSession {
+export class SurveyReader extends SqlSession {
   readonly #end: number;
 
   constructor({ connect, end, ...credentials }: ReaderOptions) {
@@ -32,7 +32,7 @@ export class SqlReader extends SqlSession {
       return known(await this.once(sql => sql.query(statement)));
     } catch (error) {
       if (!(error instanceof Error)) throw error;
-      return unknown(clause(error.message));
+      return unknown(starrocksMessageClause(error.message));
     }
   }
 }

@@ -1,5 +1,5 @@
-import type { Sql } from './client.ts';
-import { type Patience, patiently } from './patience.ts';
+import type { SqlConnection } from './client.ts';
+import { type RetryPolicy, withRetries } from './patience.ts';
 import { SqlFailure } from './sql-failure.ts';
 
 interface SqlSessionOptions<Connection> {
@@ -18,7 +18,7 @@ interface SqlSessionOptions<Connection> {
  * A session with StarRocks that outlives its connections: it logs in when it has none, and gives each new connection the
  * same settings. It never repeats a statement unless the caller asks for that with `retrying`.
  */
-export class SqlSession<Connection extends Sql = Sql> {
+export class SqlSession<Connection extends SqlConnection = SqlConnection> {
   readonly #options: SqlSessionOptions<Connection>;
   readonly #settings: string[];
   #connection: Connection | null = null;
@@ -65,8 +65,8 @@ export class SqlSession<Connection extends Sql = Sql> {
   }
 
   /** Runs `work` until it succeeds or the policy gives up. Its statements may arrive twice. */
-  retrying<T>(policy: Patience, work: (connection: Connection) => Promise<T>): Promise<T> {
-    return patiently(policy, () => this.once(work));
+  retrying<T>(policy: RetryPolicy, work: (connection: Connection) => Promise<T>): Promise<T> {
+    return withRetries(policy, () => this.once(work));
   }
 
   /** Closes the connection. The next call logs in again. */

@@ -1,18 +1,18 @@
 import { hostPort } from '#compiler/contract/address.ts';
-import { isAddress } from '#compiler/rules/addresses.ts';
+import { isMachineAddress } from '#compiler/rules/addresses.ts';
 import { DeployError } from '../error.ts';
-import type { BlacklistStatement, Statement } from '../world/sql-operations.ts';
-import { SWITCHES, type Switches } from '../world/world.ts';
+import type { BlacklistStatement, SqlStatement } from '../world/sql-operations.ts';
+import { UPGRADE_SWITCHES, type UpgradeSwitches } from '../world/world.ts';
 
 /** Statements about one node. */
 export type NodeStatement = Exclude<
-  Extract<Statement, { readonly host: string }>,
+  Extract<SqlStatement, { readonly host: string }>,
   { readonly kind: 'moveBackend' } | BlacklistStatement
 >;
 
-const label = /^[A-Za-z0-9_.-]+:[A-Za-z0-9_.-]+$/;
+const LOCATION_LABEL = /^[A-Za-z0-9_.-]+:[A-Za-z0-9_.-]+$/;
 
-function refuse(what: string, value: string): never {
+function refuseValue(what: string, value: string): never {
   throw new DeployError({
     code: 'E_SQL_VALUE',
     message: `${JSON.stringify(value)} is not ${what}, so it is not sent to StarRocks.`,
@@ -21,14 +21,14 @@ function refuse(what: string, value: string): never {
 }
 
 /** @throws DeployError E_SQL_VALUE for text that could leave the quotes of a statement */
-export function checkAddress(text: string): void {
-  if (!isAddress(text)) refuse('the address of a machine', text);
+export function checkSqlAddress(text: string): void {
+  if (!isMachineAddress(text)) refuseValue('the address of a machine', text);
 }
 
 /** Returns `"address:port"` for ALTER SYSTEM. */
-function node({ host, port }: NodeStatement): string {
-  checkAddress(host);
-  if (!Number.isInteger(port) || port < 1 || port > 65535) refuse('a port', String(port));
+function quotedNode({ host, port }: NodeStatement): string {
+  checkSqlAddress(host);
+  if (!Number.isInteger(port) || port < 1 || port > 65535) refuseValue('a port', String(port));
   return `"${hostPort(host, port)}"`;
 }
 
@@ -36,10 +36,10 @@ function node({ host, port }: NodeStatement): string {
  * Returns one statement for each switch, because StarRocks takes only one at a time.
  * @throws DeployError E_SQL_VALUE for a value that is not a number, true or false
  */
-export const switchTexts = (switches: Switches): string[] =>
-  SWITCHES.map(key => {
+export const switchStatements = (switches: UpgradeSwitches): string[] =>
+  UPGRADE_SWITCHES.map(key => {
     const value = switches[key];
-    if (!/^(?:\d{1,9}|true|false)$/.test(value)) refuse('a number, true or false', value);
+    if (!/^(?:\d{1,9}|true|false)$/.test(value)) refuseValue('a number, true or false', value);
     return `ADMIN SET FRONTEND CONFIG ("${key}" = "${value}")`;
   });
 
@@ -61,16 +61,16 @@ const COMMANDS: Readonly<Record<Exclude<NodeStatement['kind'], 'setLocation'>, s
  * Returns the SQL text of a statement about one node. A list of nodes would stay half done if one of them failed.
  * @throws DeployError E_SQL_VALUE for an invalid address, port or label
  */
-export function statementText(statement: NodeStatement): string {
-  const where = node(statement);
+export function nodeStatementText(statement: NodeStatement): string {
+  const where = quotedNode(statement);
   if (statement.kind !== 'setLocation') return `${COMMANDS[statement.kind]} ${where}`;
   const { location } = statement;
   // An empty label takes the old one away.
-  if (location !== '' && !label.test(location)) refuse('a location label like rack:r1', location);
+  if (location !== '' && !LOCATION_LABEL.test(location)) refuseValue('a location label like rack:r1', location);
   return `ALTER SYSTEM MODIFY BACKEND ${where} SET ("labels.location" = "${location}")`;
 }
 
-export const conflict = (what: string) =>
+export const sqlConflictError = (what: string) =>
   new DeployError({
     code: 'E_SQL_CONFLICT',
     message: `SHOW disagrees with the plan: ${what}.`,

@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import type { Account } from './login.ts';
+import type { SqlAccount } from './login.ts';
 
-interface Load extends Account {
+interface Load extends SqlAccount {
   readonly database: string;
   readonly table: string;
   /** Lines of CSV. */
@@ -14,14 +14,14 @@ interface Load extends Account {
 }
 
 /** An open stream to the HTTP port of a node. */
-export interface HttpWay {
+export interface HttpStream {
   readonly host: string;
   readonly port: number;
   readonly stream: Duplex;
 }
 
 /** With `Publish Timeout` the rows are committed too, and become visible later. */
-const ACKNOWLEDGED: readonly unknown[] = ['Success', 'Publish Timeout'];
+const ACKNOWLEDGED_STATUSES: readonly unknown[] = ['Success', 'Publish Timeout'];
 
 /**
  * Sends a Stream Load as a client does: to an FE, and then to the BE that the FE names. Closes both streams.
@@ -29,7 +29,7 @@ const ACKNOWLEDGED: readonly unknown[] = ['Success', 'Publish Timeout'];
  * @throws unless StarRocks acknowledges the rows, in its own words if it has any
  */
 export async function streamLoad(
-  fe: HttpWay,
+  fe: HttpStream,
   forward: (host: string, port: number) => Promise<Duplex>,
   load: Load,
 ): Promise<void> {
@@ -40,10 +40,10 @@ export async function streamLoad(
     answer = await put({ host, port, stream: await forward(host, port) }, load);
   }
   const { Status, Message = `The answer to the load has the HTTP status ${answer.status}` } = fieldsOf(answer.body);
-  if (!ACKNOWLEDGED.includes(Status)) throw new Error(String(Message));
+  if (!ACKNOWLEDGED_STATUSES.includes(Status)) throw new Error(String(Message));
 }
 
-async function put({ host, port, stream }: HttpWay, { database, table, rows, user, password, signal }: Load) {
+async function put({ host, port, stream }: HttpStream, { database, table, rows, user, password, signal }: Load) {
   const sent = request({
     host,
     port,

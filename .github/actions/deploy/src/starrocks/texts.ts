@@ -1,5 +1,5 @@
 /** The kind of a failure, as read from an error of StarRocks or of the connection to it. */
-export type Fault =
+export type SqlFault =
   | 'access-denied'
   /** The FE takes TLS only. */
   | 'plain-text'
@@ -22,7 +22,7 @@ export type Fault =
  * missing privilege changed three times. The texts come from fe-core (NodeMgr, SystemInfoService, SystemHandler) and
  * from answers of real FEs.
  */
-const texts: readonly (readonly [Fault, RegExp])[] = [
+const FAULT_PATTERNS: readonly (readonly [SqlFault, RegExp])[] = [
   ['access-denied', /access denied for user/i],
   ['plain-text', /insecure transport/i],
   ['no-privilege', /access denied|\bprivilege/i],
@@ -38,10 +38,10 @@ const texts: readonly (readonly [Fault, RegExp])[] = [
 ];
 
 /** Returns the kind of failure that an error text of StarRocks describes; `refused` for an unknown text. */
-export function classify(message: string): Fault {
-  return texts.find(([, text]) => text.test(message))?.[0] ?? 'refused';
+export function classifySqlError(message: string): SqlFault {
+  return FAULT_PATTERNS.find(([, text]) => text.test(message))?.[0] ?? 'refused';
 }
 
 /** Returns true if the fault may go away by itself, so that a retry makes sense. */
-export const passes = (fault: Fault): boolean =>
+export const isTransientFault = (fault: SqlFault): boolean =>
   fault === 'busy' || fault === 'no-leader' || fault === 'timeout' || fault === 'closed';

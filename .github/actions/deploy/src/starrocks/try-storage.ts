@@ -1,19 +1,19 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError } from '../error.ts';
-import { BucketLogin, roleOf } from './bucket-login.ts';
-import type { Ask } from './cluster-state.ts';
+import { BucketLogin, iamRoleOf } from './bucket-login.ts';
+import type { MachineRoute } from './cluster-state.ts';
 import {
-  type Answer,
-  addressesOf,
-  errorOf,
-  isPassing,
-  placeOf,
-  type Service,
-  type ServiceOptions,
-  SHORT_PAUSES_MS,
-  urlPath,
-  withStorage,
+  bucketUrls,
+  isTransientResponse,
+  objectUrlPath,
+  parseS3Location,
+  SHORT_RETRY_PAUSES_MS,
+  type StorageOptions,
+  type StorageResponse,
+  type StorageService,
+  storageErrorText,
+  withStorageService,
 } from './object-storage.ts';
 import type { VolumeSettings } from './storage-volume.ts';
 
@@ -23,9 +23,13 @@ import type { VolumeSettings } from './storage-volume.ts';
  * service, and with S3 the bucket, is there.
  * @throws DeployError E_STORAGE
  */
-export async function tryStorage(ask: Ask, settings: VolumeSettings, options: ServiceOptions): Promise<void> {
-  await withStorage<unknown>(ask, settings, options, service =>
-    settings.location.startsWith('s3://') ? tryBucket(service, settings, options) : service.open(),
+export async function checkStorage(
+  ask: MachineRoute,
+  settings: VolumeSettings,
+  options: StorageOptions,
+): Promise<void> {
+  await withStorageService<unknown>(ask, settings, options, service =>
+    settings.location.startsWith('s3://') ? checkBucket(service, settings, options) : service.open(),
   );
 }
 
@@ -34,11 +38,11 @@ interface Outcome {
   readonly said: string;
 }
 
-async function tryBucket(service: Service, settings: VolumeSettings, { key }: ServiceOptions): Promise<void> {
-  const { bucket, folder } = placeOf(settings.location);
+async function checkBucket(service: StorageService, settings: VolumeSettings, { key }: StorageOptions): Promise<void> {
+  const { bucket, folder } = parseS3Location(settings.location);
   const name = [...(folder === '' ? [] : [folder]), `.starrocks-ha-${randomBytes(6).toString('hex')}`].join('/');
   // The role of a storage volume is for the machines, and the run's keys may not be allowed to take it.
-  const isOfMachines = key === 'shared_data' && roleOf(settings) !== undefined;
+  const isOfMachines = key === 'shared_data' && iamRoleOf(settings) !== undefined;
   const keys = isOfMachines ? null : await new BucketLogin(settings).keys(service);
   const attempt = async (address: string): Promise<Outcome> => {
     // Without keys no object can be written, but the service still says if the bucket does not exist.
@@ -46,25 +50,30 @@ async function tryBucket(service: Service, settings: VolumeSettings, { key }: Se
       const { status } = await service.send({ method: 'HEAD', url: new URL(`${address}/`), keys });
       return status === 404 ? { status, said: 'NoSuchBucket: it does not exist' } : { status: 200, said: '' };
     }
-    const url = new URL(`${address}${urlPath(name)}`);
+    const url = new URL(`${address}${objectUrlPath(name)}`);
     for (const method of ['PUT', 'GET', 'DELETE']) {
       const send = () => service.send({ method, url, body: method === 'PUT' ? 'starrocks-ha\n' : '', keys });
-      let answer: Answer = await send();
-      for (const ms of SHORT_PAUSES_MS) if (isPassing(answer)) answer = await sleep(ms).then(send);
-      if (answer.status >= 300) return { status: answer.status, said: `${method}: ${errorOf(answer)}` };
+      let answer: StorageResponse = await send();
+      for (const ms of SHORT_RETRY_PAUSES_MS) if (isTransientResponse(answer)) answer = await sleep(ms).then(send);
+      if (answer.status >= 300) return { status: answer.status, said: `${method}: ${storageErrorText(answer)}` };
     }
     return { status: 200, said: '' };
   };
-  const [byPath = '', byName] = addressesOf(service.endpoint, bucket);
+  const [byPath = '', byName] = bucketUrls(service.endpoint, bucket);
   const first = await attempt(byPath);
   if (first.status < 300) return;
   const second = byName === undefined ? null : await attempt(byName).catch(() => null);
   if (second !== null && second.status < 300) return;
   const telling = second !== null && /Domain|Redirect|PathStyle/.test(first.said) ? second : first;
-  throw refused(settings.location, bucket, telling, key);
+  throw storageRefusedError(settings.location, bucket, telling, key);
 }
 
-function refused(location: string, bucket: string, { status, said }: Outcome, key: ServiceOptions['key']): DeployError {
+function storageRefusedError(
+  location: string,
+  bucket: string,
+  { status, said }: Outcome,
+  key: StorageOptions['key'],
+): DeployError {
   const missing = said.includes('NoSuchBucket');
   return new DeployError({
     code: 'E_STORAGE',

@@ -1,9 +1,9 @@
 import { groupBy } from '../group-by.ts';
 import type { UnhealthyTablet } from '../world/unhealthy-tablets.ts';
-import type { Sql } from './client.ts';
+import type { SqlConnection } from './client.ts';
 import { sqlName } from './quoting.ts';
-import { type DataTable, digits, OWN_DATABASE, partitionsStatement } from './replicas.ts';
-import { Columns, type SqlRow } from './rows.ts';
+import { type DataTable, digitsOnly, partitionsStatement, STATISTICS_DATABASE } from './replicas.ts';
+import { RowColumns, type SqlRow } from './rows.ts';
 import { noRowsIfGone, SqlFailure } from './sql-failure.ts';
 
 /**
@@ -11,29 +11,29 @@ import { noRowsIfGone, SqlFailure } from './sql-failure.ts';
  * partition that has such tablets, and none about the others.
  * @throws SqlFailure also if the list is not whole
  */
-export async function readUnhealthyTablets(sql: Sql): Promise<UnhealthyTablet[]> {
+export async function readUnhealthyTablets(sql: SqlConnection): Promise<UnhealthyTablet[]> {
   const left = await unhealthyIds(sql);
   const found: UnhealthyTablet[] = [];
   const tables = new Map<string, TableRows>();
   for (const id of left) {
-    const [row = {}] = await sql.query(`SHOW TABLET ${digits(id)}`);
-    const place = new Columns('SHOW TABLET', row);
+    const [row = {}] = await sql.query(`SHOW TABLET ${digitsOnly(id)}`);
+    const place = new RowColumns('SHOW TABLET', row);
     // Its table was dropped in the meantime.
     if (place.text('IndexId') === '-1') continue;
     const [database, table] = [place.text('DbName'), place.text('TableName')];
-    const path = `${digits(place.text('DbId'))}/${digits(place.text('TableId'))}`;
+    const path = `${digitsOnly(place.text('DbId'))}/${digitsOnly(place.text('TableId'))}`;
     const { partitions, bad } = tables.get(path) ?? (await readTable(sql, { database, table, path }));
     tables.set(path, { partitions, bad });
-    const partition = digits(place.text('PartitionId'));
+    const partition = digitsOnly(place.text('PartitionId'));
     const defined = partitions.find(one => one['PartitionId'] === partition);
     const replicas = await sql.query(
-      `SHOW PROC '/dbs/${path}/partitions/${partition}/${digits(place.text('IndexId'))}'`,
+      `SHOW PROC '/dbs/${path}/partitions/${partition}/${digitsOnly(place.text('IndexId'))}'`,
     );
     for (const [tablet, rows] of groupBy(replicas, one => one['TabletId'] ?? '')) {
       if (!left.delete(tablet)) continue;
       found.push({
         table: `${database}.${table}`,
-        is_own: database === OWN_DATABASE,
+        is_own: database === STATISTICS_DATABASE,
         // A temporary partition has no row there.
         wanted: defined === undefined ? rows.length : Number(defined['ReplicationNum']),
         ...stateOf(rows.filter(one => !bad.has(one['ReplicaId']))),
@@ -52,7 +52,7 @@ interface TableRows {
 export const badReplicasStatement = ({ database, table }: Pick<DataTable, 'database' | 'table'>): string =>
   `ADMIN SHOW REPLICA STATUS FROM ${sqlName(database, table)} WHERE STATUS = "BAD"`;
 
-async function readTable(sql: Sql, table: Omit<DataTable, 'materialized'>): Promise<TableRows> {
+async function readTable(sql: SqlConnection, table: Omit<DataTable, 'materialized'>): Promise<TableRows> {
   const partitions = await sql.query(partitionsStatement(table));
   // StarRocks also says of a materialized view that it does not exist.
   const bad = await sql.query(badReplicasStatement(table)).catch(noRowsIfGone);
@@ -60,11 +60,11 @@ async function readTable(sql: Sql, table: Omit<DataTable, 'materialized'>): Prom
 }
 
 /** The leader lists the tablets that it found when anybody last asked for '/statistic' (StatisticProcDir.java). */
-async function unhealthyIds(sql: Sql): Promise<Set<string>> {
+async function unhealthyIds(sql: SqlConnection): Promise<Set<string>> {
   const ids = new Set<string>();
   for (const { DbId: id = '', UnhealthyTabletNum: count } of await sql.query("SHOW PROC '/statistic'")) {
     if (id === 'Total' || Number(count) === 0) continue;
-    const [row] = await sql.query(`SHOW PROC '/statistic/${digits(id)}'`);
+    const [row] = await sql.query(`SHOW PROC '/statistic/${digitsOnly(id)}'`);
     const listed = row?.['UnhealthyTablets']?.match(/\d+/g) ?? [];
     if (listed.length < Number(count))
       throw new SqlFailure('busy', 'the list of unhealthy tablets has changed meanwhile');
@@ -75,7 +75,7 @@ async function unhealthyIds(sql: Sql): Promise<Set<string>> {
 
 function stateOf(rows: readonly SqlRow[]): Pick<UnhealthyTablet, 'whole_on' | 'versions_behind'> {
   const replicas = rows.map(row => {
-    const columns = new Columns("SHOW PROC '/dbs/…/partitions/…'", row);
+    const columns = new RowColumns("SHOW PROC '/dbs/…/partitions/…'", row);
     return {
       backend: columns.text('BackendId'),
       version: Number(columns.text('Version')),
@@ -93,7 +93,7 @@ function stateOf(rows: readonly SqlRow[]): Pick<UnhealthyTablet, 'whole_on' | 'v
 }
 
 /** Returns the most common error of the tablets that wait for the tablet scheduler; null if there is none. */
-export async function readCloneError(sql: Sql): Promise<string | null> {
+export async function readCloneError(sql: SqlConnection): Promise<string | null> {
   const rows = await sql.query("SHOW PROC '/cluster_balance/pending_tablets'");
   const messages = rows.map(row => row['ErrMsg']?.trim() ?? '').filter(message => message !== '');
   // They differ in the ids that they name.

@@ -1,5 +1,5 @@
-import { milliseconds } from '../world/heartbeat.ts';
-import { backendRows, computeNodeRows, frontendRows, type SqlRow } from './rows.ts';
+import { parseRowTime } from '../world/heartbeat.ts';
+import { parseBackendRows, parseComputeNodeRows, parseFrontendRows, type SqlRow } from './rows.ts';
 
 /** Up to 4.0, SHOW prints times in the session's time zone; 4.1 always prints UTC+8 (seen). */
 export const SESSION_IN_UTC = "SET time_zone = '+00:00'";
@@ -16,22 +16,22 @@ const OLDEST_MS = 10 * 60_000;
  * @param now milliseconds since the epoch, by the cluster's clocks
  * @returns null if no living node has a heartbeat
  */
-export function zoneOf(rows: readonly SqlRow[], now: number): number | null {
+export function zoneOffsetOf(rows: readonly SqlRow[], now: number): number | null {
   const beats = rows
     .map(row => Object.fromEntries(Object.entries(row).map(([name, value]) => [name.toLowerCase(), value])))
-    .map(row => (row['alive']?.toLowerCase() === 'true' ? milliseconds(row['lastheartbeat'] ?? '') : Number.NaN))
+    .map(row => (row['alive']?.toLowerCase() === 'true' ? parseRowTime(row['lastheartbeat'] ?? '') : Number.NaN))
     .filter(beat => !Number.isNaN(beat));
   if (beats.length === 0) return null;
   return Math.floor((Math.max(...beats) - now + OLDEST_MS) / QUARTER_MS) * QUARTER_MS;
 }
 
 /** Converts the times of the rows to UTC, so that rows from another leader, release or time zone can be compared. */
-export const inUtc = (rows: readonly SqlRow[], zone: number): SqlRow[] =>
+export const rowsInUtc = (rows: readonly SqlRow[], zone: number): SqlRow[] =>
   rows.map(row =>
     Object.fromEntries(
       Object.entries(row).map(([name, value]) => {
-        const time = /^(?:LastHeartbeat|(?:Last)?StartTime)$/i.test(name) ? milliseconds(value) : Number.NaN;
-        return [name, Number.isNaN(time) ? value : printed(time - zone)];
+        const time = /^(?:LastHeartbeat|(?:Last)?StartTime)$/i.test(name) ? parseRowTime(value) : Number.NaN;
+        return [name, Number.isNaN(time) ? value : formatTime(time - zone)];
       }),
     ),
   );
@@ -41,13 +41,13 @@ export const inUtc = (rows: readonly SqlRow[], zone: number): SqlRow[] =>
  * zone, because another FE, of another release, may have become leader between them.
  * @param now milliseconds since the epoch, by the cluster's clocks
  */
-export function membersInUtc(fes: readonly SqlRow[], bes: readonly SqlRow[], cns: readonly SqlRow[], now: number) {
-  const zone = zoneOf(fes, now) ?? 0;
+export function parseMembersInUtc(fes: readonly SqlRow[], bes: readonly SqlRow[], cns: readonly SqlRow[], now: number) {
+  const zone = zoneOffsetOf(fes, now) ?? 0;
   return {
-    frontends: frontendRows(inUtc(fes, zone)),
-    backends: backendRows(inUtc(bes, zoneOf(bes, now) ?? zone)),
-    compute_nodes: computeNodeRows(inUtc(cns, zoneOf(cns, now) ?? zone)),
+    frontends: parseFrontendRows(rowsInUtc(fes, zone)),
+    backends: parseBackendRows(rowsInUtc(bes, zoneOffsetOf(bes, now) ?? zone)),
+    compute_nodes: parseComputeNodeRows(rowsInUtc(cns, zoneOffsetOf(cns, now) ?? zone)),
   };
 }
 
-const printed = (time: number): string => new Date(time).toISOString().slice(0, 19).replace('T', ' ');
+const formatTime = (time: number): string => new Date(time).toISOString().slice(0, 19).replace('T', ' ');

@@ -1,29 +1,34 @@
-import { lateAfterSeconds } from '#compiler/contract/backup-period.ts';
-import type { Backups } from '#compiler/contract/cluster-json.ts';
+import { backupOverdueSeconds } from '#compiler/contract/backup-period.ts';
+import type { BackupSettings } from '#compiler/contract/cluster-json.ts';
 import type { Deviation } from './deviation.ts';
-import { span } from './time-span.ts';
+import { roughDuration } from './time-span.ts';
 
 /** When a backup began, and whether a test restore brought a part of it back with all its rows. */
-export interface BackupSeen {
+export interface ObservedBackup {
   readonly begun: Date;
   readonly proven: boolean;
 }
 
 /** Tells how old the last backup and the last proven one are. @param all the newest first */
-export function ageOfBackups(all: readonly BackupSeen[], now: Date): string {
+export function describeBackupAge(all: readonly ObservedBackup[], now: Date): string {
   const [last] = all;
   if (last === undefined) return 'There is no whole backup of this cluster.';
   const proven = all.find(one => one.proven);
-  const ago = ({ begun }: BackupSeen) => `${span(Math.max(0, now.getTime() - begun.getTime()) / 1000)} old`;
+  const ago = ({ begun }: ObservedBackup) =>
+    `${roughDuration(Math.max(0, now.getTime() - begun.getTime()) / 1000)} old`;
   return `The last backup is ${ago(last)}, ${proven === undefined ? 'and none has proven itself' : `and the last proven one ${ago(proven)}`}.`;
 }
 
 /**
  * Returns a warning if the last backup is overdue, and one if the last proven backup is. @param all the newest first
  */
-export function lateBackups({ every, prove }: Backups, all: readonly BackupSeen[], now: Date): Deviation[] {
-  const isLate = (one: BackupSeen | undefined, period: string): boolean =>
-    one === undefined || now.getTime() - one.begun.getTime() > 1000 * lateAfterSeconds(period);
+export function lateBackupDeviations(
+  { every, prove }: BackupSettings,
+  all: readonly ObservedBackup[],
+  now: Date,
+): Deviation[] {
+  const isLate = (one: ObservedBackup | undefined, period: string): boolean =>
+    one === undefined || now.getTime() - one.begun.getTime() > 1000 * backupOverdueSeconds(period);
   const [last] = all;
   const proven = all.find(one => one.proven);
   const late = (kind: Deviation['kind'], expected: string, found: string, hint: string): Deviation => ({
@@ -43,17 +48,21 @@ export function lateBackups({ every, prove }: Backups, all: readonly BackupSeen[
 const PROVE = '`npm run backup -- --prove` brings a part of the last one back, and compares it.';
 
 /** Shows the time, not the age, which would differ in every check. */
-const from = (one: BackupSeen | undefined): string =>
+const from = (one: ObservedBackup | undefined): string =>
   one === undefined ? 'none' : `the last one from ${one.begun.toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 
 /** @param flaw a clause: `lacks sales` */
-export const flawedBackup = (name: string, flaw: string): Deviation => ({
+export const flawedBackupDeviation = (name: string, flaw: string): Deviation => ({
   ...{ kind: 'no-new-backup', severity: 'warning', node: null, expected: 'a whole backup' },
   ...{ found: `that the newest, ${name}, ${flaw}`, hint: 'It does not count. `npm run backup` makes another one.' },
 });
 
 /** @param why a sentence */
-export const unknownBackups = ({ every }: Pick<Backups, 'every'>, why: string, hint: string): Deviation => ({
+export const unreadBucketDeviation = (
+  { every }: Pick<BackupSettings, 'every'>,
+  why: string,
+  hint: string,
+): Deviation => ({
   ...{ kind: 'no-new-backup', severity: 'warning', node: null, expected: `a backup every ${every}` },
   ...{ found: `no answer from the bucket (${why.replace(/\.$/, '')})`, hint },
 });

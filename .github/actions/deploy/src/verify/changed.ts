@@ -1,9 +1,9 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { isNews } from '../world/heartbeat.ts';
+import { isRestartUnreported } from '../world/heartbeat.ts';
 import { formerAddress } from '../world/moved-machines.ts';
-import { declaredPlace, placesOf } from '../world/place.ts';
-import { placeOf } from '../world/row.ts';
-import { startTime } from '../world/situation.ts';
+import { declaredEndpoint, placementsOf } from '../world/place.ts';
+import { rowEndpoint } from '../world/row.ts';
+import { rowStartTime } from '../world/situation.ts';
 import {
   type BackendRow,
   type ClusterRows,
@@ -17,7 +17,7 @@ import type { Deviation } from './deviation.ts';
 /** A column whose change shows that somebody touched the node, and its value. */
 type Trait = readonly [name: string, value: string | null];
 
-interface Seen {
+interface RowSnapshot {
   readonly key: string;
   /** `address:port` */
   readonly place: string;
@@ -30,7 +30,7 @@ interface Seen {
  * Returns a finding for each node whose row changed although no step named it. An election does not count: roles move,
  * and an FE that loses the leadership exits and restarts (seen on a real FE).
  */
-export function changed(
+export function unexpectedRowChanges(
   declared: readonly CompiledHost[],
   before: World,
   after: ClusterRows,
@@ -66,25 +66,25 @@ export function changed(
 
 /** Returns `address:port` that the named nodes had, if their machines have other addresses now. */
 function formerPlaces(declared: readonly CompiledHost[], { hosts }: World, named: ReadonlySet<string>): Set<string> {
-  const places = placesOf(declared).all.filter(({ key }) => named.has(key));
+  const places = placementsOf(declared).all.filter(({ key }) => named.has(key));
   return new Set(
     places.flatMap(place => {
       const address = formerAddress({ ...place, machine: machineAt(hosts, place.host.address) ?? null });
-      return address === null ? [] : [declaredPlace({ ...place, host: { ...place.host, address } })];
+      return address === null ? [] : [declaredEndpoint({ ...place, host: { ...place.host, address } })];
     }),
   );
 }
 
 /** The BackendId; undefined for an FE. */
-const idOf = ({ traits }: Seen): string | null | undefined => traits.find(([name]) => name === 'BackendId')?.[1];
+const idOf = ({ traits }: RowSnapshot): string | null | undefined => traits.find(([name]) => name === 'BackendId')?.[1];
 
 /** Whether an earlier, killed run restarted the node, and the leader had not noticed when this run began. */
-function startedBefore({ key, start }: Seen, { hosts }: World): boolean {
+function startedBefore({ key, start }: RowSnapshot, { hosts }: World): boolean {
   const container = containerAt(hosts, key);
-  return container !== undefined && isNews(container.started_at, start);
+  return container !== undefined && isRestartUnreported(container.started_at, start);
 }
 
-function differences(was: Seen, is: Seen | undefined): (readonly [string, string, string])[] {
+function differences(was: RowSnapshot, is: RowSnapshot | undefined): (readonly [string, string, string])[] {
   if (is === undefined) return [['row', 'present', 'gone']];
   // A node that was down may recover on its own, and then its whole row changes.
   if (!was.alive) return [];
@@ -98,13 +98,13 @@ function differences(was: Seen, is: Seen | undefined): (readonly [string, string
  * The key is that of the declared node, or `address:port` for a node that was never declared.
  * @param restarting hosts whose FEs may have restarted after an election
  */
-function nodes(declared: readonly CompiledHost[], rows: ClusterRows, restarting: ReadonlySet<string>): Seen[] {
-  const keys = new Map(placesOf(declared).all.map(place => [declaredPlace(place), place.key]));
-  const seen = (row: FrontendRow | BackendRow, traits: readonly Trait[]): Seen => ({
-    key: keys.get(placeOf(row)) ?? placeOf(row),
-    place: placeOf(row),
+function nodes(declared: readonly CompiledHost[], rows: ClusterRows, restarting: ReadonlySet<string>): RowSnapshot[] {
+  const keys = new Map(placementsOf(declared).all.map(place => [declaredEndpoint(place), place.key]));
+  const seen = (row: FrontendRow | BackendRow, traits: readonly Trait[]): RowSnapshot => ({
+    key: keys.get(rowEndpoint(row)) ?? rowEndpoint(row),
+    place: rowEndpoint(row),
     alive: row.alive,
-    start: startTime(row),
+    start: rowStartTime(row),
     traits,
   });
   return [

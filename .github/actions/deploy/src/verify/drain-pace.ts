@@ -1,10 +1,10 @@
 import type { BeData } from '../world/world.ts';
-import { span } from './time-span.ts';
+import { roughDuration } from './time-span.ts';
 
 /** Returns how many tablets have left a draining BE, and how long the rest takes at that pace; '' if unknown. */
-export function drainPace(left: number, { tablets, seconds }: NonNullable<BeData['drain']>): string {
+export function describeDrainProgress(left: number, { tablets, seconds }: NonNullable<BeData['drain']>): string {
   const moved = tablets - left;
   if (left === 0 || seconds === 0) return '';
-  if (moved <= 0) return `, none moved away in ${span(seconds)}`;
-  return `, ${moved} moved away in ${span(seconds)}: about ${span((left * seconds) / moved)} to go`;
+  if (moved <= 0) return `, none moved away in ${roughDuration(seconds)}`;
+  return `, ${moved} moved away in ${roughDuration(seconds)}: about ${roughDuration((left * seconds) / moved)} to go`;
 }

@@ -1,22 +1,22 @@
 /** Reads that a BE runs, INSERTs, and Stream Loads. */
-export const STATEMENT_KINDS = ['be_reads', 'inserts', 'loads'] as const;
-export type StatementKind = (typeof STATEMENT_KINDS)[number];
+export const PROBE_STATEMENT_KINDS = ['be_reads', 'inserts', 'loads'] as const;
+export type ProbeStatementKind = (typeof PROBE_STATEMENT_KINDS)[number];
 
 /**
  * Failures and gaps that probes met while a run changed nodes. A kind of statement is absent if none was sent, as in all
  * records of releases before 0.4.0.
  */
-export interface Interruption extends Readonly<Partial<Record<StatementKind, Statements>>> {
+export interface ClientInterruption extends Readonly<Partial<Record<ProbeStatementKind, StatementStats>>> {
   /** Queries that were sent to FEs which should have answered. */
   readonly probes: number;
   /** Probes that failed, by FE. Probes of an FE that the run itself had stopped are not counted at all. */
   readonly failed: Readonly<Record<string, number>>;
   /** Times in which no FE answered a query. */
-  readonly reads: Gaps;
+  readonly reads: AvailabilityGaps;
   /** Times in which no FE reached the leader, which every load and every DDL statement needs. */
-  readonly writes: Gaps;
+  readonly writes: AvailabilityGaps;
   /** New connections through the proxies of clients; absent if there are none that answered. */
-  readonly connections?: Connections;
+  readonly connections?: ConnectionStats;
   /** Absent unless the run was asked to check writes. */
   readonly rows?: WrittenRows;
   /** Why the last of the failed statements failed, as a clause; absent if none did. */
@@ -24,15 +24,15 @@ export interface Interruption extends Readonly<Partial<Record<StatementKind, Sta
 }
 
 /** Statements of one kind that a client sent one after the other. */
-export interface Statements {
+export interface StatementStats {
   readonly tried: number;
   readonly failed: number;
   /** Times from sending a statement until StarRocks acknowledged it or a later one. */
-  readonly pauses: Gaps;
+  readonly pauses: AvailabilityGaps;
 }
 
 /** Counts of probes that connected, sent one query and disconnected. */
-export interface Connections {
+export interface ConnectionStats {
   readonly tried: number;
   readonly failed: number;
 }
@@ -44,7 +44,7 @@ export interface WrittenRows {
   readonly lost: number | null;
 }
 
-export interface Gaps {
+export interface AvailabilityGaps {
   readonly count: number;
   /** 0 if there was none. */
   readonly longest_seconds: number;
@@ -53,7 +53,7 @@ export interface Gaps {
 }
 
 /** A client's statement that any FE answers by itself, or one that only the leader can answer. */
-export type Kind = 'read' | 'write';
+export type ProbeKind = 'read' | 'write';
 
 /** Times are milliseconds of one monotonic clock. */
 interface Span {
@@ -61,7 +61,7 @@ interface Span {
   readonly end: number;
 }
 
-interface Move extends Span {
+interface LeaderChange extends Span {
   readonly from: string;
   readonly to: string;
 }
@@ -80,11 +80,11 @@ export class InterruptionMeter {
   #now: number;
   #lastBusy = Number.NEGATIVE_INFINITY;
   #leader: { readonly host: string; readonly seen: number };
-  #moves: readonly Move[] = [];
+  #moves: readonly LeaderChange[] = [];
   #probes = 0;
-  #connections: Connections | null = null;
-  readonly #silence: Readonly<Record<Kind, Silence>>;
-  readonly #statements = new Map<StatementKind, StatementCount>();
+  #connections: ConnectionStats | null = null;
+  readonly #silence: Readonly<Record<ProbeKind, Silence>>;
+  readonly #statements = new Map<ProbeStatementKind, StatementCount>();
   #lastError: string | null = null;
   readonly #failed = new Map<string, number>();
   /** FEs that have answered and were not stopped since. */
@@ -109,7 +109,7 @@ export class InterruptionMeter {
     for (const { silence } of this.#statements.values()) silence.leaveOut(rest);
   }
 
-  answered(kind: Kind, fe: string, now: number): void {
+  answered(kind: ProbeKind, fe: string, now: number): void {
     this.tick(now);
     this.#silence[kind].end(now);
     if (kind === 'write') return;
@@ -117,7 +117,7 @@ export class InterruptionMeter {
     if (!this.#stopping.has(fe)) this.#expected.add(fe);
   }
 
-  failed(kind: Kind, fe: string, { begin, end }: Span): void {
+  failed(kind: ProbeKind, fe: string, { begin, end }: Span): void {
     this.tick(end);
     this.#silence[kind].confirm();
     // Without a leader, statements for it fail on every FE: that is a gap, and no fault of one of them.
@@ -127,7 +127,7 @@ export class InterruptionMeter {
   }
 
   /** Records that a client sends a statement. Call the returned function when it ends, with its error or null. */
-  sends(kind: StatementKind, begin: number): (error: string | null, end: number) => void {
+  beginStatement(kind: ProbeStatementKind, begin: number): (error: string | null, end: number) => void {
     this.tick(begin);
     const count = this.#statements.get(kind) ?? { tried: 0, failed: 0, silence: new Silence(begin) };
     this.#statements.set(kind, count);
@@ -150,14 +150,14 @@ export class InterruptionMeter {
   }
 
   /** Records that the run begins to stop this FE. Its failed probes do not count until it has answered again. */
-  stops(fe: string): void {
+  beginStop(fe: string): void {
     this.#stopping.add(fe);
     this.#stopped.add(fe);
     this.#expected.delete(fe);
   }
 
   /** Records that the operation that stopped this FE has ended. The FE may still be starting. */
-  hasStopped(fe: string): void {
+  endStop(fe: string): void {
     this.#stopping.delete(fe);
   }
 
@@ -171,18 +171,20 @@ export class InterruptionMeter {
   }
 
   /** Records the current leader. Call it whenever a probe or an observation shows one. */
-  leads(host: string, now: number): void {
+  recordLeader(host: string, now: number): void {
     const { host: from, seen: begin } = this.#leader;
     this.#leader = { host, seen: now };
     if (from !== host) this.#moves = [...this.#moves, { from, to: host, begin, end: now }].slice(-MOVES);
   }
 
-  result(now: number): Interruption {
+  result(now: number): ClientInterruption {
     this.tick(now);
-    const statements = [...this.#statements].map(([kind, { tried, failed, silence }]): [StatementKind, Statements] => [
-      kind,
-      { tried, failed, pauses: this.#gaps(silence, now) },
-    ]);
+    const statements = [...this.#statements].map(
+      ([kind, { tried, failed, silence }]): [ProbeStatementKind, StatementStats] => [
+        kind,
+        { tried, failed, pauses: this.#gaps(silence, now) },
+      ],
+    );
     return {
       probes: this.#probes,
       failed: Object.fromEntries(this.#failed),
@@ -194,7 +196,7 @@ export class InterruptionMeter {
     };
   }
 
-  #gaps(silence: Silence, now: number): Gaps {
+  #gaps(silence: Silence, now: number): AvailabilityGaps {
     const { count, longest } = silence.gaps(now);
     if (longest === null) return { count, longest_seconds: 0, leader: null };
     const move = this.#moves.find(({ begin, end }) => begin < longest.end && end > longest.begin);
@@ -212,7 +214,7 @@ interface StatementCount {
   readonly silence: Silence;
 }
 
-interface Found {
+interface GapSummary {
   readonly count: number;
   readonly longest: Span | null;
 }
@@ -225,7 +227,7 @@ class Silence {
    * FEs or the connections to them are slow.
    */
   #isCertain = false;
-  #found: Found = { count: 0, longest: null };
+  #found: GapSummary = { count: 0, longest: null };
 
   constructor(now: number) {
     this.#begin = now;
@@ -257,7 +259,7 @@ class Silence {
   }
 
   /** Returns the gaps so far. A silence that lasts until `now` is one too. */
-  gaps(now: number): Found {
+  gaps(now: number): GapSummary {
     const { count, longest } = this.#found;
     const length = now - this.#begin;
     if (!this.#isCertain || length < SHORTEST_GAP_MS) return this.#found;

@@ -1,11 +1,11 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { lookAt, lostFolders, runsWithoutData } from '../world/situation.ts';
+import { lostFolders, readOnlyView, runsWithoutData } from '../world/situation.ts';
 import type { World } from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
 
 /** Finds BEs that keep running after they have lost data. Nothing else shows that: they answer, and stay alive. */
-export const lostData = (desired: ClusterJson, world: World): Deviation[] =>
-  lookAt(desired, world)
+export const lostDataDeviations = (desired: ClusterJson, world: World): Deviation[] =>
+  readOnlyView(desired, world)
     .backends.filter(runsWithoutData)
     .map(node => ({
       kind: 'data-lost',

@@ -1,13 +1,13 @@
 import { groupBy } from '../group-by.ts';
-import { sharedDrift, whereText } from '../world/setting-drift.ts';
-import type { Node, View } from '../world/situation.ts';
+import { describeNodes, groupDrift } from '../world/setting-drift.ts';
+import type { ClusterNode, ClusterView } from '../world/situation.ts';
 import type { Deviation } from './deviation.ts';
 
-const keyOf = (nodes: readonly Node[]): string | null => (nodes.length === 1 ? (nodes[0]?.key ?? null) : null);
+const keyOf = (nodes: readonly ClusterNode[]): string | null => (nodes.length === 1 ? (nodes[0]?.key ?? null) : null);
 
 /** Names running values for which cluster.yaml has no line. No deploy changes them: somebody may depend on them. */
-export const setByHand = (v: View): Deviation[] =>
-  sharedDrift(v, ({ declared }) => !declared).map(({ name, running, expected, nodes, where, toKeep }) => ({
+export const setByHandDeviations = (v: ClusterView): Deviation[] =>
+  groupDrift(v, ({ declared }) => !declared).map(({ name, running, expected, nodes, where, toKeep }) => ({
     kind: 'set-by-hand',
     severity: 'warning',
     node: keyOf(nodes),
@@ -17,7 +17,7 @@ export const setByHand = (v: View): Deviation[] =>
   }));
 
 /** Returns a warning for running settings and global variables that could not be read, and so were not compared. */
-export const unreadSettings = (v: View): Deviation[] => [
+export const unreadSettingDeviations = (v: ClusterView): Deviation[] => [
   ...unreadOfNodes(v),
   ...(v.desired.variables !== undefined && v.rows?.variables === undefined ? [UNREAD_VARIABLES] : []),
 ];
@@ -31,7 +31,7 @@ const UNREAD_VARIABLES: Deviation = {
   hint: 'Look again later: this run has neither compared nor set them.',
 };
 
-function unreadOfNodes({ frontends, backends, world }: View): Deviation[] {
+function unreadOfNodes({ frontends, backends, world }: ClusterView): Deviation[] {
   const unread = [...frontends, ...backends].flatMap(node => {
     const drift = world.setting_drift?.[node.key];
     return drift?.known === false ? [{ node, reason: drift.reason }] : [];
@@ -42,7 +42,7 @@ function unreadOfNodes({ frontends, backends, world }: View): Deviation[] {
       kind: 'settings-unread',
       severity: 'warning',
       node: keyOf(nodes),
-      expected: `the running settings of ${whereText(nodes)}`,
+      expected: `the running settings of ${describeNodes(nodes)}`,
       found: `none, because ${group[0].reason}`,
       hint: 'Look again later: this run has compared only their conf files.',
     };

@@ -1,5 +1,5 @@
 /** Formats seconds roughly, for estimates: `45 s`, `12 min`, `3 h`, `2 days`. */
-export function span(seconds: number): string {
+export function roughDuration(seconds: number): string {
   const units = [
     [86_400, 'days'],
     [3600, 'h'],

@@ -1,18 +1,18 @@
 import { hostPort, isIpv6 } from '#compiler/contract/address.ts';
 import type { ClusterJson, ToolService } from '#compiler/contract/cluster-json.ts';
-import { holdersOf, movingAddress, runsKeepalived } from '../world/moving-address.ts';
-import { isProxy, KEEPALIVED, openedPorts, type Place, placesOf } from '../world/place.ts';
-import { doesAnswer, machineAt, machinesOf, nodeKey, type World } from '../world/world.ts';
+import { runsKeepalived, virtualIpHolders, virtualIpOf } from '../world/moving-address.ts';
+import { isProxy, KEEPALIVED, openedPorts, type Placement, placementsOf } from '../world/place.ts';
+import { machineAt, nodeAnswers, nodeKey, reachedMachines, type World } from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
 
 /** Returns one finding for each tool that does not work. */
-export const brokenTools = (desired: ClusterJson, after: World): Deviation[] => [
+export const toolDeviations = (desired: ClusterJson, after: World): Deviation[] => [
   ...silentTools(desired, after),
   ...strayAddresses(desired, after),
 ];
 
 function silentTools(desired: ClusterJson, after: World): Deviation[] {
-  return placesOf(desired.hosts).tools.flatMap((tool): Deviation[] => {
+  return placementsOf(desired.hosts).tools.flatMap((tool): Deviation[] => {
     const found = troubleOf(tool, after);
     if (found === null) return [];
     const { host, service, key } = tool;
@@ -30,7 +30,7 @@ function silentTools(desired: ClusterJson, after: World): Deviation[] {
  */
 function strayAddresses(desired: ClusterJson, { hosts }: World): Deviation[] {
   const stray = { kind: 'stray-address', severity: 'error' } as const;
-  const left = [...machinesOf(hosts)].flatMap(([host, machine]): Deviation[] => {
+  const left = [...reachedMachines(hosts)].flatMap(([host, machine]): Deviation[] => {
     const { keepalived } = machine;
     if (keepalived?.holds !== true || runsKeepalived(machine)) return [];
     const { address } = keepalived;
@@ -38,8 +38,8 @@ function strayAddresses(desired: ClusterJson, { hosts }: World): Deviation[] {
     const found = `keepalived was killed, and has left ${address} on the machine`;
     return [{ ...stray, node: nodeKey(host, KEEPALIVED), expected: `no ${address} without keepalived`, found, hint }];
   });
-  const address = movingAddress(desired.hosts)?.address;
-  const holders = address === undefined ? [] : holdersOf(address, hosts);
+  const address = virtualIpOf(desired.hosts)?.address;
+  const holders = address === undefined ? [] : virtualIpHolders(address, hosts);
   if (left.length > 0 || holders.length < 2) return left;
   const hint =
     'Let IP protocol 112 (VRRP) pass between these machines, in their firewalls and in those of the network.';
@@ -52,34 +52,34 @@ type Row = Readonly<Record<string, string>>;
 
 /** Returns one row for each tool that watches the cluster, for people. */
 export const monitoringRows = (desired: ClusterJson, after: World): Row[] =>
-  placesOf(desired.hosts).tools.flatMap(tool =>
+  placementsOf(desired.hosts).tools.flatMap(tool =>
     isProxy(tool.service.name) ? [] : { Monitoring: tool.service.kind, ...stateOf(tool, after) },
   );
 
 /** Returns one row for each proxy through which clients connect. */
 export const proxyRows = (desired: ClusterJson, after: World): Row[] =>
-  placesOf(desired.hosts).tools.flatMap(tool =>
+  placementsOf(desired.hosts).tools.flatMap(tool =>
     isProxy(tool.service.name) ? { 'For clients': nameOf(tool, after), ...stateOf(tool, after) } : [],
   );
 
 /** Adds the host to the name of keepalived, because all its rows have the same URL. */
-function nameOf({ host, service: { kind, moving_address } }: Place<ToolService>, { hosts }: World): string {
+function nameOf({ host, service: { kind, moving_address } }: Placement<ToolService>, { hosts }: World): string {
   if (moving_address === undefined) return kind;
-  return `${kind} on ${host.address}${holdersOf(moving_address, hosts).includes(host.address) ? ' (has the address)' : ''}`;
+  return `${kind} on ${host.address}${virtualIpHolders(moving_address, hosts).includes(host.address) ? ' (has the address)' : ''}`;
 }
 
-const stateOf = (tool: Place<ToolService>, after: World): Row => ({
+const stateOf = (tool: Placement<ToolService>, after: World): Row => ({
   URL: urlOf(tool),
   State: after.hosts[tool.host.address]?.known === true ? (troubleOf(tool, after) ?? 'answers') : 'unknown',
 });
 
-const urlOf = ({ host, service }: Place<ToolService>): string =>
+const urlOf = ({ host, service }: Placement<ToolService>): string =>
   `${isProxy(service.name) ? 'mysql' : 'http'}://${hostPort(service.moving_address ?? host.address, service.port)}`;
 
 const OUTDATED = 'its container has another definition';
 
 /** Says in one clause why the tool does not work; null if it works, or if its machine did not answer. */
-function troubleOf({ host, service, key }: Place<ToolService>, { hosts, answers }: World): string | null {
+function troubleOf({ host, service, key }: Placement<ToolService>, { hosts, answers }: World): string | null {
   const machine = machineAt(hosts, host.address);
   if (machine === undefined) return null;
   const { containers, listeners } = machine;
@@ -93,5 +93,5 @@ function troubleOf({ host, service, key }: Place<ToolService>, { hosts, answers 
     return `its container is ${container.state}${code}`;
   }
   if (container.digest !== service.digest) return OUTDATED;
-  return doesAnswer(answers, key) ? null : 'no answer';
+  return nodeAnswers(answers, key) ? null : 'no answer';
 }

@@ -1,32 +1,38 @@
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
-import { releaseOf } from '#compiler/releases/order.ts';
-import { SET_CLOCK, wrongClock } from '../conditions/clock.ts';
+import { releaseWithoutBuild } from '#compiler/releases/order.ts';
+import { CLOCK_FIX, clockOffsetFromFrontends } from '../conditions/clock.ts';
 import { fixText } from '../conditions/fix.ts';
-import { computes, declaredPlace, identityOf, servicesOf, shownPorts } from '../world/place.ts';
-import { kindOf, leaderRow, placeOf } from '../world/row.ts';
-import { lookAt, neverRan, roleDiffers, type View } from '../world/situation.ts';
-import { isSlow } from '../world/slow-answer.ts';
-import { isForeign, otherCluster, type Stranger, strangers } from '../world/strangers.ts';
+import {
+  declaredAndShownPorts,
+  declaredEndpoint,
+  isComputeService,
+  nodeIdentity,
+  nodeServicesOf,
+} from '../world/place.ts';
+import { leaderRow, nodeKindOfRow, rowEndpoint } from '../world/row.ts';
+import { type ClusterView, neverRan, readOnlyView, roleDiffers } from '../world/situation.ts';
+import { isTimedOutAnswer } from '../world/slow-answer.ts';
+import { answeredByForeignFe, markerOfOtherCluster, type UndeclaredRow, undeclaredRows } from '../world/strangers.ts';
 import {
   type BackendRow,
   type BeData,
   type ClusterRows,
   containerAt,
   type FrontendRow,
-  isAt,
+  isBackendAt,
   machineAt,
   nodeKey,
   type World,
 } from '../world/world.ts';
-import { blacklisted } from './blacklisted.ts';
-import { sqlFindings } from './by-sql.ts';
-import { changed } from './changed.ts';
+import { blacklistDeviations } from './blacklisted.ts';
+import { sqlDeviations } from './by-sql.ts';
+import { unexpectedRowChanges } from './changed.ts';
 import type { Deviation, DeviationKind } from './deviation.ts';
-import { drainPace } from './drain-pace.ts';
-import { lostData } from './lost-data.ts';
-import { setByHand, unreadSettings } from './settings.ts';
-import { span } from './time-span.ts';
-import { brokenTools } from './tools.ts';
+import { describeDrainProgress } from './drain-pace.ts';
+import { lostDataDeviations } from './lost-data.ts';
+import { setByHandDeviations, unreadSettingDeviations } from './settings.ts';
+import { roughDuration } from './time-span.ts';
+import { toolDeviations } from './tools.ts';
 
 /**
  * Journal entries that a follower may lag behind. A row shows the position of the last heartbeat, up to 5 s ago, and a
@@ -40,32 +46,32 @@ const lagAllowed = 10_000;
  * @param named keys (nodeKey) of the nodes that steps of this run named
  * @returns [] if the cluster is as declared
  */
-export function verify(
+export function verifyCluster(
   desired: ClusterJson,
   before: World | null,
   after: World,
   named: ReadonlySet<string>,
 ): Deviation[] {
-  const v = lookAt(desired, after);
-  const own = ours(desired, after);
+  const v = readOnlyView(desired, after);
+  const own = withoutOtherClusters(desired, after);
   const { hosts } = own;
   if (!after.cluster.known) {
     const down = hosts.flatMap(host => silent(host, after)).map(stoppedOnPurpose(after));
     return [
-      ...withoutLeader(lookAt(own, after), after.cluster.reason, hosts.length < desired.hosts.length),
-      ...lostData(own, after),
-      ...down.filter(({ hint }) => hint === START || hint === GO_ON),
-      ...brokenTools(own, after),
+      ...withoutLeader(readOnlyView(own, after), after.cluster.reason, hosts.length < desired.hosts.length),
+      ...lostDataDeviations(own, after),
+      ...down.filter(({ hint }) => hint === START_HINT || hint === RESUME_REBOOT_HINT),
+      ...toolDeviations(own, after),
     ];
   }
   const rows = after.cluster.value;
   const found = [
     ...clusterAsWhole(v, rows),
     ...balanceHeld(desired, after),
-    ...blacklisted(v),
+    ...blacklistDeviations(v),
     ...identities(own, after, rows),
-    ...lostData(own, after),
-    ...wrongClocks(lookAt(own, after)),
+    ...lostDataDeviations(own, after),
+    ...wrongClocks(readOnlyView(own, after)),
     ...hosts.flatMap(host => [
       ...(host.fe === null ? [] : frontend(v, host, host.fe, rows)),
       ...host.be.flatMap(be => backend(v, host, be, rows)),
@@ -74,28 +80,28 @@ export function verify(
       ...disksLostSet(host, after),
     ]),
     ...undeclared(v),
-    ...setByHand(v),
-    ...(before === null ? [] : changed([...desired.hosts, ...after.leaving], before, rows, named)),
+    ...setByHandDeviations(v),
+    ...(before === null ? [] : unexpectedRowChanges([...desired.hosts, ...after.leaving], before, rows, named)),
   ];
   // A failed node keeps the others from reporting their settings, and matters more.
-  const unread = found.some(({ severity }) => severity === 'error') ? [] : unreadSettings(v);
-  return [...found.map(stoppedOnPurpose(after)), ...unread, ...brokenTools(own, after)];
+  const unread = found.some(({ severity }) => severity === 'error') ? [] : unreadSettingDeviations(v);
+  return [...found.map(stoppedOnPurpose(after)), ...unread, ...toolDeviations(own, after)];
 }
 
 /**
  * Leaves out the machines of other clusters. The run reports them separately, and their facts are not about this one.
  */
-const ours = (desired: ClusterJson, { hosts }: World): ClusterJson => ({
+const withoutOtherClusters = (desired: ClusterJson, { hosts }: World): ClusterJson => ({
   ...desired,
   hosts: desired.hosts.filter(({ address }) => {
     const machine = hosts[address];
-    return machine?.known !== true || otherCluster(machine.value, desired) === null;
+    return machine?.known !== true || markerOfOtherCluster(machine.value, desired) === null;
   }),
 });
 
 /** @param elsewhere machines of other clusters are declared, and may be the reason why there is no leader */
-function withoutLeader({ frontends, world }: View, reason: string, elsewhere: boolean): Deviation[] {
-  if (frontends.some(({ key }) => isSlow(world.answers[key])))
+function withoutLeader({ frontends, world }: ClusterView, reason: string, elsewhere: boolean): Deviation[] {
+  if (frontends.some(({ key }) => isTimedOutAnswer(world.answers[key])))
     return [finding('unknown', null, "the leader's rows", reason, 'Look again in a minute: FEs are slow to answer.')];
   if (frontends.some(node => !neverRan(node))) {
     const hint = frontends.some(({ machine }) => machine === null)
@@ -107,10 +113,11 @@ function withoutLeader({ frontends, world }: View, reason: string, elsewhere: bo
   return elsewhere ? [] : [finding('unknown', null, "the leader's rows", 'no FE was deployed yet', hint)];
 }
 
-const START =
+const START_HINT =
   '`npm run repair -- start` or a deploy starts it; `maintenance: true` at its host in cluster.yaml keeps it down.';
 
-const GO_ON = 'A deploy starts it. `npm run repair -- reboot` does too, and goes on with the machines that are left.';
+const RESUME_REBOOT_HINT =
+  'A deploy starts it. `npm run repair -- reboot` does too, and goes on with the machines that are left.';
 
 /** Docker restarts a container that exits on its own, so a container that stays stopped was stopped on purpose. */
 const stoppedOnPurpose =
@@ -120,13 +127,13 @@ const stoppedOnPurpose =
     if (containerAt(hosts, one.node)?.state !== 'exited') return one;
     const machine = hosts[one.node.split('/')[0] ?? ''];
     const { reboot = 'done', lock } = machine?.known === true ? machine.value : { lock: null };
-    if (reboot === 'done') return { ...one, found: `${one.found}: it was stopped on purpose`, hint: START };
+    if (reboot === 'done') return { ...one, found: `${one.found}: it was stopped on purpose`, hint: START_HINT };
     const ended = lock === null ? ', and ended too early' : '';
-    return { ...one, found: `${one.found}: a run stopped it to reboot the machine${ended}`, hint: GO_ON };
+    return { ...one, found: `${one.found}: a run stopped it to reboot the machine${ended}`, hint: RESUME_REBOOT_HINT };
   };
 
 /** The machine may be down, so a hint to read its logs may be useless. */
-const ASK = 'Run `npm run repair -- diagnose`: it names the cause.';
+const DIAGNOSE_HINT = 'Run `npm run repair -- diagnose`: it names the cause.';
 
 const startFollowers = 'Start the follower FEs that are down: more than half of them must run before one can lead.';
 
@@ -139,12 +146,12 @@ const finding = (
   severity: Deviation['severity'] = 'error',
 ): Deviation => ({ kind, severity, node, expected, found, hint });
 
-function clusterAsWhole(v: View, rows: ClusterRows): Deviation[] {
+function clusterAsWhole(v: ClusterView, rows: ClusterRows): Deviation[] {
   const found: Deviation[] = [];
   if (rows.leader === null) {
     found.push(finding('no-leader', null, 'one FE with Role LEADER', 'no row says LEADER', startFollowers));
   }
-  found.push(...sqlFindings(v, null));
+  found.push(...sqlDeviations(v, null));
   const differ = rows.inconsistent_tablets ?? 0;
   if (differ > 0) {
     const what = `${differ} ${differ === 1 ? 'tablet has replicas' : 'tablets have replicas'} with different data`;
@@ -165,12 +172,12 @@ function balanceHeld(desired: ClusterJson, after: World): Deviation[] {
   return [finding('balance-held', null, 'tablet balancing as it was before the release changed', found, hint)];
 }
 
-function wrongClocks({ desired, machines }: View): Deviation[] {
+function wrongClocks({ desired, machines }: ClusterView): Deviation[] {
   return desired.hosts.flatMap(({ address }) => {
-    const away = wrongClock(address, { desired, machines });
+    const away = clockOffsetFromFrontends(address, { desired, machines });
     if (away === null) return [];
-    const found = `${span(Math.abs(away.ms) / 1000)} ${away.ms > 0 ? 'ahead' : 'behind'}`;
-    return [finding('wrong-clock', address, `the clock of ${away.from}`, found, fixText(SET_CLOCK), 'warning')];
+    const found = `${roughDuration(Math.abs(away.ms) / 1000)} ${away.ms > 0 ? 'ahead' : 'behind'}`;
+    return [finding('wrong-clock', address, `the clock of ${away.from}`, found, fixText(CLOCK_FIX), 'warning')];
   });
 }
 
@@ -178,7 +185,7 @@ function wrongClocks({ desired, machines }: View): Deviation[] {
 function disksLostSet(host: CompiledHost, after: World): Deviation[] {
   const machine = after.hosts[host.address];
   if (host.disks_lost !== true || machine?.known !== true) return [];
-  if (host.be.some(be => !computes(be) && machine.value.be[be.name]?.storage !== 'whole')) return [];
+  if (host.be.some(be => !isComputeService(be) && machine.value.be[be.name]?.storage !== 'whole')) return [];
   const hint = 'Remove that line from cluster.yaml: a disk that is not mounted would count as lost too.';
   const found = '`disks_lost: true`, and all its storage folders have data';
   return [finding('disks-lost-set', host.address, 'no lost disk', found, hint, 'warning')];
@@ -208,7 +215,7 @@ function identities(desired: ClusterJson, after: World, rows: ClusterRows): Devi
 }
 
 function wrongVersion(node: string, desired: ClusterJson, version: string | null): Deviation[] {
-  if (version === null || releaseOf(version) === desired.version) return [];
+  if (version === null || releaseWithoutBuild(version) === desired.version) return [];
   const hint = 'Deploy again. If the image has a tag or digest of its own, write its version into cluster.yaml.';
   return [finding('wrong-version', node, desired.version, version, hint)];
 }
@@ -218,7 +225,7 @@ function otherImages(host: CompiledHost, after: World): Deviation[] {
   const { address } = host;
   const machine = after.hosts[address];
   if (machine?.known !== true) return [];
-  return servicesOf(host).flatMap(({ name, digest, image }) => {
+  return nodeServicesOf(host).flatMap(({ name, digest, image }) => {
     const container = machine.value.containers.find(one => one.service === name && one.digest === digest);
     if (container === undefined || container.image === image) return [];
     const hint = `Stop and remove that container on ${address} (its data stays), then deploy: the deploy creates it again.`;
@@ -245,14 +252,14 @@ function dead(node: string, host: CompiledHost, errMsg: string): Deviation {
         'Its host is in maintenance: start the node, then remove `maintenance: true`.',
         'warning',
       )
-    : finding('dead', node, 'Alive true', why, ASK);
+    : finding('dead', node, 'Alive true', why, DIAGNOSE_HINT);
 }
 
-function frontend(v: View, host: CompiledHost, fe: FeService, rows: ClusterRows): Deviation[] {
+function frontend(v: ClusterView, host: CompiledHost, fe: FeService, rows: ClusterRows): Deviation[] {
   const node = nodeKey(host.address, fe.name);
   const row = rows.frontends.find(candidate => candidate.host === host.address);
   if (row === undefined) {
-    if (isNamed(v, node)) return [];
+    if (mayHaveUndeclaredRow(v, node)) return [];
     const hint = 'Deploy again: it registers the FE and starts it with the others as helpers.';
     return [finding('missing', node, 'a row in SHOW FRONTENDS', 'none', hint)];
   }
@@ -295,28 +302,28 @@ function lagging(node: string, row: FrontendRow, rows: ClusterRows): Deviation[]
   return [finding('lagging', node, expected, `${row.replayed_journal_id}, ${behind} behind`, hint)];
 }
 
-function backend(v: View, host: CompiledHost, be: BeService, rows: ClusterRows): Deviation[] {
+function backend(v: ClusterView, host: CompiledHost, be: BeService, rows: ClusterRows): Deviation[] {
   const node = nodeKey(host.address, be.name);
   const place = { host, service: be };
-  const row = rows.backends.find(candidate => isAt(candidate, identityOf(place)));
+  const row = rows.backends.find(candidate => isBackendAt(candidate, nodeIdentity(place)));
   if (row === undefined) {
-    if (isNamed(v, node)) return [];
+    if (mayHaveUndeclaredRow(v, node)) return [];
     const hint = 'Deploy again: it registers the BE; a BE never registers itself over storage that it already has.';
-    const statement = computes(be) ? 'SHOW COMPUTE NODES' : 'SHOW BACKENDS';
-    return [finding('missing', node, `a row ${declaredPlace(place)} in ${statement}`, 'none', hint)];
+    const statement = isComputeService(be) ? 'SHOW COMPUTE NODES' : 'SHOW BACKENDS';
+    return [finding('missing', node, `a row ${declaredEndpoint(place)} in ${statement}`, 'none', hint)];
   }
   const found = [
     ...decommissioned(node, row),
-    ...wrongPorts(node, 'Deploy: the BE restarts with the ports of cluster.yaml.', shownPorts(be, row)),
-    ...sqlFindings(v, node),
+    ...wrongPorts(node, 'Deploy: the BE restarts with the ports of cluster.yaml.', declaredAndShownPorts(be, row)),
+    ...sqlDeviations(v, node),
   ];
   if (!row.alive) return [...found, dead(node, host, row.err_msg)];
   return [...found, ...wrongVersion(node, v.desired, row.version)];
 }
 
 /** Whether an undeclared row may belong to this node. `undeclared` reports that row. */
-const isNamed = (v: View, key: string): boolean =>
-  strangers(v).some(({ nodes }) => nodes.some(node => node.key === key));
+const mayHaveUndeclaredRow = (v: ClusterView, key: string): boolean =>
+  undeclaredRows(v).some(({ nodes }) => nodes.some(node => node.key === key));
 
 function decommissioned(node: string, row: BackendRow): Deviation[] {
   if (!row.system_decommissioned && !row.cluster_decommissioned) return [];
@@ -329,53 +336,59 @@ function decommissioned(node: string, row: BackendRow): Deviation[] {
 /** Alive stays true for about 20 s after a node dies, so only its own answer shows that it runs (seen on a real FE). */
 function silent(host: CompiledHost, after: World): Deviation[] {
   if (host.maintenance) return [];
-  const services = servicesOf(host);
+  const services = nodeServicesOf(host);
   return services.flatMap(({ name }) => {
     const node = nodeKey(host.address, name);
     const answer = after.answers[node];
     if (answer === undefined || (answer.known && answer.value)) return [];
     const expected = 'an answer from the node itself';
-    if (answer.known) return [finding('silent', node, expected, 'none', ASK)];
+    if (answer.known) return [finding('silent', node, expected, 'none', DIAGNOSE_HINT)];
     const { reason } = answer;
-    return isSlow(answer)
-      ? [finding('silent', node, expected, reason, ASK)]
+    return isTimedOutAnswer(answer)
+      ? [finding('silent', node, expected, reason, DIAGNOSE_HINT)]
       : [finding('silent', node, expected, reason, 'Fix the connection to the machine.', 'warning')];
   });
 }
 
 /** Registered nodes that cluster.yaml does not name, or names otherwise. */
-function undeclared(v: View): Deviation[] {
+function undeclared(v: ClusterView): Deviation[] {
   const leaving = [...v.leavingFrontends, ...v.leavingBackends].flatMap(({ row, key, machine, service }) => {
     if (row === null) return [];
     if ('system_decommissioned' in row && row.system_decommissioned)
       return [draining(row, machine?.be[service.name]?.drain, v.rows?.clone_error)];
     return [extra(row, `Deploy: that takes ${key} out of the cluster, because cluster.yaml no longer names it.`)];
   });
-  const others = isForeign(v) ? [] : strangers(v);
+  const others = answeredByForeignFe(v) ? [] : undeclaredRows(v);
   return [
     ...leaving,
     // `frontend` already reports an FE with other ports.
-    ...others.filter(({ code }) => code !== 'E_FE_PORT_MOVED').map(differently),
+    ...others.filter(({ code }) => code !== 'E_FE_PORT_MOVED').map(mismatchedRowDeviation),
   ];
 }
 
-function differently({ row, nodes, hint }: Stranger): Deviation {
+function mismatchedRowDeviation({ row, nodes, hint }: UndeclaredRow): Deviation {
   const [node] = nodes;
   if (node === undefined) return extra(row, hint);
-  if (nodes.length > 1) return finding('renamed', placeOf(row), 'the address of its machine', 'a name', hint);
+  if (nodes.length > 1) return finding('renamed', rowEndpoint(row), 'the address of its machine', 'a name', hint);
   const kind = row.host === node.host.address ? 'wrong-ports' : 'renamed';
-  return finding(kind, node.key, `the row ${declaredPlace(node)}`, placeOf(row), hint);
+  return finding(kind, node.key, `the row ${declaredEndpoint(node)}`, rowEndpoint(row), hint);
 }
 
 const extra = (row: FrontendRow | BackendRow, hint: string): Deviation =>
-  finding('stranger', placeOf(row), 'not in cluster.yaml', `a registered ${kindOf(row)}, Alive ${row.alive}`, hint);
+  finding(
+    'stranger',
+    rowEndpoint(row),
+    'not in cluster.yaml',
+    `a registered ${nodeKindOfRow(row)}, Alive ${row.alive}`,
+    hint,
+  );
 
 const draining = (row: BackendRow, drain: BeData['drain'], cloneError: string | undefined): Deviation =>
   finding(
     'draining',
-    placeOf(row),
+    rowEndpoint(row),
     'no tablet',
-    `${row.tablet_num} tablets left${drain === undefined ? '' : drainPace(row.tablet_num, drain)}`,
+    `${row.tablet_num} tablets left${drain === undefined ? '' : describeDrainProgress(row.tablet_num, drain)}`,
     `Deploy again later: the BE is removed once it holds no tablet. ${
       cloneError === undefined
         ? 'StarRocks begins to move tablets a minute or more after the start of a drain.'

@@ -1,11 +1,11 @@
 import type { BeService, ClusterJson, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { releaseOfImage } from '#compiler/releases/order.ts';
-import { foundedRows } from './by-sql/table.ts';
-import { withFe } from './change-world.ts';
-import { newBackend, newFrontend } from './fresh-world.ts';
+import { rowsAfterFounding } from './by-sql/table.ts';
+import { updateFeData } from './change-world.ts';
+import { newBackendRow, newFrontendRow } from './fresh-world.ts';
 import { majority } from './gates.ts';
-import { stopped } from './machine-operations.ts';
-import { backendAt, placesOf } from './place.ts';
+import { withStoppedContainer } from './machine-operations.ts';
+import { backendPlacementOf, placementsOf } from './place.ts';
 import { isVoter, leaderRow } from './row.ts';
 import type {
   BackendRow,
@@ -13,16 +13,16 @@ import type {
   Container,
   FeData,
   FrontendRow,
-  HostWorld,
   Known,
-  Machines,
-  Switches,
+  MachinesByAddress,
+  ObservedMachine,
+  UpgradeSwitches,
   World,
 } from './world.ts';
-import { doesAnswer, isAt, known, machinesOf, namedOtherwise, nodeKey, unknown } from './world.ts';
+import { hasMetadataOfDroppedFe, isBackendAt, known, nodeAnswers, nodeKey, reachedMachines, unknown } from './world.ts';
 
 /** StarRocks' own default values. */
-const DEFAULT_SWITCHES: Switches = {
+const DEFAULT_SWITCHES: UpgradeSwitches = {
   tablet_sched_max_scheduling_tablets: '10000',
   tablet_sched_max_balancing_tablets: '500',
   tablet_sched_disable_balance: 'false',
@@ -32,10 +32,10 @@ const DEFAULT_SWITCHES: Switches = {
 
 /** Returns the world after everything that running processes do on their own: found, elect, join, send heartbeats. */
 export function afterHeartbeats(desired: ClusterJson, world: World): World {
-  const seen = machinesOf(world.hosts);
+  const seen = reachedMachines(world.hosts);
   const machines = withoutCrashing(desired, seen, world.answers);
-  const cluster = registered(desired, elect(desired, world, machines), machines);
-  const [declared, leaving] = [placesOf(desired.hosts), placesOf(world.leaving)];
+  const cluster = withSelfRegisteredNodes(desired, electLeader(desired, world, machines), machines);
+  const [declared, leaving] = [placementsOf(desired.hosts), placementsOf(world.leaving)];
   /** Whether each node answers. */
   const answering = new Map<string, boolean>();
   for (const { host, service, key } of [...leaving.all, ...declared.all]) {
@@ -49,36 +49,37 @@ export function afterHeartbeats(desired: ClusterJson, world: World): World {
   }
   if (!cluster.known) return { ...world, cluster, answers: withAnswers(world.answers, answering) };
   const { value: rows } = cluster;
-  const switches: Record<string, Switches> = {};
+  const switches: Record<string, UpgradeSwitches> = {};
   const blacklists: Record<string, Known<readonly BlacklistEntry[]>> = {};
-  const heard = mapped(rows.frontends, row => {
+  const heard = mapOrSame(rows.frontends, row => {
     const here = declared.frontendsOf.get(row.host)?.[0];
     const node = here ?? leaving.frontendsOf.get(row.host)?.[0];
     const machine = machines.get(row.host);
     if (node === undefined || machine === undefined) return row;
-    const alive = isRunning(machine, node.service.name) && !namedOtherwise(machine.fe, row);
+    const alive = isRunning(machine, node.service.name) && !hasMetadataOfDroppedFe(machine.fe, row);
     answering.set(node.key, alive);
-    if (!alive) return updated(row, { alive });
+    if (!alive) return updateOrSame(row, { alive });
     switches[row.host] = world.switches[row.host] ?? DEFAULT_SWITCHES;
     blacklists[row.host] = settledBlacklist(world.blacklists?.[row.host]);
     const version = versionOf(machine, row, node.service, here === undefined ? null : desired.version);
-    return updated(row, { alive, join: true, last_heartbeat: 'now', start_time: 'now', version });
+    return updateOrSame(row, { alive, join: true, last_heartbeat: 'now', start_time: 'now', version });
   });
   const fresh = new Map<string, readonly ServiceName[]>();
-  const backends = mapped(rows.backends, row => {
-    const here = backendAt(declared, row);
-    const node = here ?? backendAt(leaving, row);
+  const backends = mapOrSame(rows.backends, row => {
+    const here = backendPlacementOf(declared, row);
+    const node = here ?? backendPlacementOf(leaving, row);
     const machine = machines.get(row.host);
     if (node === undefined || machine === undefined) return row;
     const { name } = node.service;
-    const alive = isRunning(machine, name) || (doesAnswer(world.answers, node.key) && runsOn(machine, name));
+    const alive =
+      isRunning(machine, name) || (nodeAnswers(world.answers, node.key) && keepsRunningWithoutData(machine, name));
     answering.set(node.key, alive);
-    if (!alive) return updated(row, { alive });
+    if (!alive) return updateOrSame(row, { alive });
     if (row.computes !== true && machine.be[name]?.storage !== 'whole' && machine.be[name]?.lost === undefined)
       fresh.set(row.host, [...(fresh.get(row.host) ?? []), name]);
     const version = versionOf(machine, row, node.service, here === undefined ? null : desired.version);
     const reports = row.computes === true ? {} : { reported: 'now' };
-    return updated(row, { alive, last_heartbeat: 'now', last_start_time: 'now', ...reports, version });
+    return updateOrSame(row, { alive, last_heartbeat: 'now', last_start_time: 'now', ...reports, version });
   });
   const answers = withAnswers(world.answers, answering);
   const frontends = withLeader(heard);
@@ -93,7 +94,7 @@ export function afterHeartbeats(desired: ClusterJson, world: World): World {
       ...changedMachines(seen, frontends, fresh, answers, desired.shared_data !== undefined),
     },
     cluster: known({
-      ...{ ...rows, leader, frontends, backends: drained(desired, backends) },
+      ...{ ...rows, leader, frontends, backends: withDrainedTablets(desired, backends) },
       // StarRocks makes its own tables as soon as BEs are alive.
       ...(rows.tablets === 0 && backends.some(row => row.alive && row.computes !== true) && { tablets: null }),
     }),
@@ -111,16 +112,20 @@ const settledBlacklist = (list: Known<readonly BlacklistEntry[]> | undefined): K
  * Returns the machines with crash-looping nodes marked as stopped, if cluster.yaml has corrected their definition
  * since: they cannot recover before they get the new one. A node whose release changes must wait for its turn instead.
  */
-function withoutCrashing({ hosts }: ClusterJson, machines: Machines, answers: World['answers']): Machines {
-  let found: Map<string, HostWorld> | null = null;
-  for (const { host, service, key } of placesOf(hosts).all) {
+function withoutCrashing(
+  { hosts }: ClusterJson,
+  machines: MachinesByAddress,
+  answers: World['answers'],
+): MachinesByAddress {
+  let found: Map<string, ObservedMachine> | null = null;
+  for (const { host, service, key } of placementsOf(hosts).all) {
     const machine = (found ?? machines).get(host.address);
     const container = machine?.containers.find(one => one.service === service.name);
     if (machine === undefined || container === undefined || container.restarts === 0) continue;
     const isCorrected = container.digest !== service.digest && container.image === service.image;
-    if (!isCorrected || isWell(container) || doesAnswer(answers, key)) continue;
+    if (!isCorrected || isHealthyContainer(container) || nodeAnswers(answers, key)) continue;
     found ??= new Map(machines);
-    found.set(host.address, stopped(machine, service.name));
+    found.set(host.address, withStoppedContainer(machine, service.name));
   }
   return found ?? machines;
 }
@@ -131,18 +136,18 @@ export function afterWait(desired: ClusterJson, world: World): World {
   const rows = after.cluster.known ? after.cluster.value : null;
   if (rows === null || (rows.unhealthy_tablets ?? 0) === 0) return after;
   const isOff = after.switches[rows.leader ?? '']?.tablet_sched_max_scheduling_tablets === '0';
-  if (isOff || takersOf(rows.backends) < desired.default_replication_num) return after;
+  if (isOff || countTabletTargets(rows.backends) < desired.default_replication_num) return after;
   return { ...after, cluster: known({ ...rows, unhealthy_tablets: 0 }) };
 }
 
 /** Returns the same array if no element changed, so that results cached for it stay valid. */
-function mapped<T>(all: readonly T[], change: (one: T) => T): readonly T[] {
+function mapOrSame<T>(all: readonly T[], change: (one: T) => T): readonly T[] {
   const after = all.map(change);
   return after.every((one, at) => one === all[at]) ? all : after;
 }
 
 /** Returns the same object if nothing changes, as in most waves of a long plan: a copy would be slow. */
-function updated<T extends object>(before: T, change: Partial<T>): T {
+function updateOrSame<T extends object>(before: T, change: Partial<T>): T {
   for (const key in change) if (before[key] !== change[key]) return { ...before, ...change };
   return before;
 }
@@ -160,13 +165,17 @@ function withAnswers(before: World['answers'], answering: ReadonlyMap<string, bo
  * Adds the rows of nodes that register themselves. The start script of an empty node does that at an FE that it knows,
  * but only while root needs no password. Otherwise the node waits until the deploy registers it.
  */
-function registered(desired: ClusterJson, cluster: World['cluster'], machines: Machines): World['cluster'] {
+function withSelfRegisteredNodes(
+  desired: ClusterJson,
+  cluster: World['cluster'],
+  machines: MachinesByAddress,
+): World['cluster'] {
   if (!cluster.known) return cluster;
   const { value: rows } = cluster;
   if (desired.password_env !== null && !rows.root_open) return cluster;
   const feHere = (address: string): boolean => rows.frontends.some(row => row.host === address);
-  const beHere = (host: string, port: number): boolean => rows.backends.some(row => isAt(row, { host, port }));
-  const heard = (address: string, { fe }: HostWorld): boolean =>
+  const beHere = (host: string, port: number): boolean => rows.backends.some(row => isBackendAt(row, { host, port }));
+  const heard = (address: string, { fe }: ObservedMachine): boolean =>
     [desired.master_host, ...fe.state.peers].some(
       one => one !== address && feHere(one) && isRunning(machines.get(one), 'starrocks-fe'),
     );
@@ -178,7 +187,7 @@ function registered(desired: ClusterJson, cluster: World['cluster'], machines: M
     const fresh = fe !== null && machine.fe.meta === 'empty' && !feHere(address) && isRunning(machine, fe.name);
     if (fresh && heard(address, machine)) {
       const role = fe.role === 'observer' ? 'OBSERVER' : 'FOLLOWER';
-      frontends.push(newFrontend(address, fe.ports.edit_log_port, role, rows.frontends[0]?.cluster_id ?? ''));
+      frontends.push(newFrontendRow(address, fe.ports.edit_log_port, role, rows.frontends[0]?.cluster_id ?? ''));
     }
     for (const { name, index, ports } of be) {
       if (index === 'cn') continue;
@@ -186,7 +195,7 @@ function registered(desired: ClusterJson, cluster: World['cluster'], machines: M
       const storage = machine.be[name];
       if (storage?.storage !== 'empty' || storage.member !== null || beHere(address, port)) continue;
       const asks = isRunning(machine, 'starrocks-fe') || heard(address, machine);
-      if (isRunning(machine, name) && asks) backends.push(newBackend(address, port));
+      if (isRunning(machine, name) && asks) backends.push(newBackendRow(address, port));
     }
   }
   if (frontends.length + backends.length === 0) return cluster;
@@ -199,7 +208,7 @@ function registered(desired: ClusterJson, cluster: World['cluster'], machines: M
  * @param wanted release of the declared image, whose tag may not show it; null for a node that leaves
  */
 function versionOf(
-  machine: HostWorld | undefined,
+  machine: ObservedMachine | undefined,
   row: FrontendRow | BackendRow,
   service: FeService | BeService,
   wanted: string | null,
@@ -214,7 +223,7 @@ function versionOf(
  * @param fresh BEs with their first heartbeat, by host
  */
 function changedMachines(
-  machines: Machines,
+  machines: MachinesByAddress,
   rows: readonly FrontendRow[],
   fresh: ReadonlyMap<string, readonly ServiceName[]>,
   answers: World['answers'],
@@ -223,7 +232,7 @@ function changedMachines(
   const changed: Record<string, World['hosts'][string]> = {};
   const joined = new Map(rows.filter(row => row.join && row.alive).map(row => [row.host, row]));
   for (const [address, before] of machines) {
-    const healthy = withHealth(before, address, answers);
+    const healthy = withHealthyContainers(before, address, answers);
     const row = joined.get(address);
     const member = row === undefined ? healthy : withMembership(healthy, row, isShared);
     const heard = fresh.get(address);
@@ -234,27 +243,31 @@ function changedMachines(
 }
 
 /** Returns the machine with the containers of all answering nodes marked healthy. */
-export function withHealth(machine: HostWorld, address: string, answers: World['answers']): HostWorld {
-  if (machine.containers.every(one => isWell(one) || !doesAnswer(answers, nodeKey(address, one.service))))
+export function withHealthyContainers(
+  machine: ObservedMachine,
+  address: string,
+  answers: World['answers'],
+): ObservedMachine {
+  if (machine.containers.every(one => isHealthyContainer(one) || !nodeAnswers(answers, nodeKey(address, one.service))))
     return machine;
   const containers = machine.containers.map(
     (one): Container =>
-      doesAnswer(answers, nodeKey(address, one.service))
+      nodeAnswers(answers, nodeKey(address, one.service))
         ? { ...one, ...(one.state === 'restarting' && { state: 'running' }), health: 'healthy' }
         : one,
   );
   return { ...machine, containers };
 }
 
-const isWell = ({ state, health }: Container): boolean => state !== 'restarting' && health === 'healthy';
+const isHealthyContainer = ({ state, health }: Container): boolean => state !== 'restarting' && health === 'healthy';
 
-function withMembership(machine: HostWorld, row: FrontendRow, isShared: boolean): HostWorld {
+function withMembership(machine: ObservedMachine, row: FrontendRow, isShared: boolean): ObservedMachine {
   const { cluster_id: id, name, role } = row;
   const { fe } = machine;
   if (fe.meta === 'whole' && fe.cluster_id === id && fe.state.member === id) {
     if (!fe.state.joining && !fe.state.founding) return machine;
   }
-  return withFe(machine, there => ({
+  return updateFeData(machine, there => ({
     ...there,
     meta: 'whole',
     cluster_id: id,
@@ -266,7 +279,7 @@ function withMembership(machine: HostWorld, row: FrontendRow, isShared: boolean)
 }
 
 /** The first heartbeat writes the cluster id into a BE's storage. */
-function withStorage(machine: HostWorld, names: readonly ServiceName[], id: string): HostWorld {
+function withStorage(machine: ObservedMachine, names: readonly ServiceName[], id: string): ObservedMachine {
   const whole = names.map(name => [name, { storage: 'whole', cluster_id: id, member: id }] as const);
   return { ...machine, be: { ...machine.be, ...Object.fromEntries(whole) } };
 }
@@ -287,28 +300,28 @@ function withLeader(rows: readonly FrontendRow[]): readonly FrontendRow[] | null
 }
 
 /** Number of BEs that can take tablets. */
-export const takersOf = (rows: readonly BackendRow[]): number =>
+export const countTabletTargets = (rows: readonly BackendRow[]): number =>
   rows.filter(row => row.alive && !row.system_decommissioned && row.computes !== true).length;
 
 /** Tablets leave decommissioned BEs if enough other BEs can take them. */
-function drained(desired: ClusterJson, rows: readonly BackendRow[]): readonly BackendRow[] {
+function withDrainedTablets(desired: ClusterJson, rows: readonly BackendRow[]): readonly BackendRow[] {
   if (!rows.some(row => row.system_decommissioned && row.tablet_num !== 0)) return rows;
-  if (takersOf(rows) < desired.default_replication_num) return rows;
+  if (countTabletTargets(rows) < desired.default_replication_num) return rows;
   return rows.map(row => (row.system_decommissioned ? { ...row, tablet_num: 0 } : row));
 }
 
-const isRunning = (machine: HostWorld | undefined, service: string): boolean =>
+const isRunning = (machine: ObservedMachine | undefined, service: string): boolean =>
   machine !== undefined &&
   !(service === 'starrocks-fe' && machine.fe.state.refused) &&
-  (machine.containers.some(one => one.service === service && lives(machine, one)) ||
-    machine.by_hand.some(one => one.service === service && lives(machine, one)));
+  (machine.containers.some(one => one.service === service && canRun(machine, one)) ||
+    machine.by_hand.some(one => one.service === service && canRun(machine, one)));
 
 /** A BE notices lost data only when it starts, so a process that is past its start keeps running without the data. */
-const runsOn = ({ containers }: HostWorld, name: string): boolean =>
+const keepsRunningWithoutData = ({ containers }: ObservedMachine, name: string): boolean =>
   containers.some(({ service, state, health }) => service === name && state === 'running' && health !== 'starting');
 
 /** Docker restarts a container until it runs, unless the start script refuses to start a member without its data. */
-function lives({ be }: HostWorld, { service, state }: Pick<Container, 'service' | 'state'>): boolean {
+function canRun({ be }: ObservedMachine, { service, state }: Pick<Container, 'service' | 'state'>): boolean {
   const data = be[service as ServiceName];
   if (data?.lost !== undefined) return false;
   if (state !== 'restarting') return state === 'running';
@@ -316,7 +329,7 @@ function lives({ be }: HostWorld, { service, state }: Pick<Container, 'service' 
 }
 
 /** A leader needs a majority of the followers with metadata. If no FE has metadata, the founding FE leads alone. */
-function elect(desired: ClusterJson, { cluster }: World, machines: Machines): World['cluster'] {
+function electLeader(desired: ClusterJson, { cluster }: World, machines: MachinesByAddress): World['cluster'] {
   if (cluster.known) return cluster;
   const fes = desired.hosts.flatMap(host => (host.fe === null ? [] : [{ host, fe: host.fe }]));
   const feData = (address: string): FeData | undefined => machines.get(address)?.fe;
@@ -338,7 +351,7 @@ function elect(desired: ClusterJson, { cluster }: World, machines: Machines): Wo
   const frontends = electing.map((one): FrontendRow => {
     const { host, fe } = one;
     const role = observes(one) ? 'OBSERVER' : host.address === leader ? 'LEADER' : 'FOLLOWER';
-    const row = newFrontend(host.address, fe.ports.edit_log_port, role, id);
+    const row = newFrontendRow(host.address, fe.ports.edit_log_port, role, id);
     const version = versionOf(machines.get(host.address), row, fe, desired.version);
     const name = feData(host.address)?.name ?? row.name;
     return { ...row, name, version, last_heartbeat: 'now', join: true };
@@ -352,7 +365,7 @@ function elect(desired: ClusterJson, { cluster }: World, machines: Machines): Wo
     tablets: founds ? 0 : null,
     root_open: false,
     user_missing: false,
-    ...(founds && foundedRows(desired)),
+    ...(founds && rowsAfterFounding(desired)),
   });
 }
 
@@ -360,13 +373,13 @@ function elect(desired: ClusterJson, { cluster }: World, machines: Machines): Wo
  * Returns the rows of the BEs that were members before a full stop, as their machines record it. BEs on unreachable
  * machines count as members.
  */
-function knownBackends(desired: ClusterJson, machines: Machines): BackendRow[] {
+function knownBackends(desired: ClusterJson, machines: MachinesByAddress): BackendRow[] {
   return desired.hosts.flatMap(host => {
     const machine = machines.get(host.address);
     return host.be
       .filter(be => machine === undefined || wasMember(machine, be))
       .map((be): BackendRow => {
-        const row = newBackend(host.address, be.ports.heartbeat_service_port, be.index);
+        const row = newBackendRow(host.address, be.ports.heartbeat_service_port, be.index);
         const version = versionOf(machine, row, be, desired.version);
         return { ...row, version, last_heartbeat: 'now', location: host.location ?? '' };
       });
@@ -374,7 +387,7 @@ function knownBackends(desired: ClusterJson, machines: Machines): BackendRow[] {
 }
 
 /** A compute node keeps no record of its membership, so it counts as registered if it has a container. */
-function wasMember({ be, containers }: HostWorld, { name, index }: BeService): boolean {
+function wasMember({ be, containers }: ObservedMachine, { name, index }: BeService): boolean {
   if (index === 'cn') return containers.some(({ service }) => service === name);
   const data = be[name];
   return data?.storage === 'whole' || (data?.member ?? null) !== null;

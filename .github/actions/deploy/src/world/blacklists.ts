@@ -3,11 +3,11 @@ import {
   type BackendRow,
   type BlacklistEntry,
   containerAt,
-  doesAnswer,
-  type HostWorld,
   known,
   machineAt,
+  nodeAnswers,
   nodeKey,
+  type ObservedMachine,
   type World,
 } from './world.ts';
 
@@ -19,12 +19,12 @@ import {
 
 interface Backend {
   readonly row: BackendRow | null;
-  readonly machine: HostWorld | null;
+  readonly machine: ObservedMachine | null;
   readonly service: { readonly name: ServiceName };
 }
 
 /** A BE on the blacklist of one FE. */
-export interface Blacklisting {
+export interface BackendBlacklisting {
   /** Address of the FE. */
   readonly frontend: string;
   /** StarRocks adds a BE after a failed connection, and removes it again by itself. */
@@ -32,24 +32,24 @@ export interface Blacklisting {
 }
 
 /** Returns the addresses of the FEs that a run has asked to blacklist the BE, as recorded on the BE's machine. */
-export const notedFrontends = ({ machine, service }: Backend): readonly string[] =>
+export const recordedBlacklistFrontends = ({ machine, service }: Backend): readonly string[] =>
   machine?.be[service.name]?.blacklisted_on ?? [];
 
 /** Returns the list of this FE; null if it was not read. */
 export function blacklistOf({ blacklists, answers }: World, frontend: string): readonly BlacklistEntry[] | null {
   const list = blacklists?.[frontend];
-  return list?.known === true && doesAnswer(answers, nodeKey(frontend, 'starrocks-fe')) ? list.value : null;
+  return list?.known === true && nodeAnswers(answers, nodeKey(frontend, 'starrocks-fe')) ? list.value : null;
 }
 
 /**
  * Returns the FEs that keep clients away from this BE. An entry that a run has recorded counts until the FE shows that
  * the entry is gone, or until the FE stops.
  */
-export function blacklistings(world: World, node: Backend): Blacklisting[] {
+export function blacklistingsOf(world: World, node: Backend): BackendBlacklisting[] {
   const { row } = node;
   if (row === null) return [];
-  const noted = notedFrontends(node);
-  return [...new Set([...Object.keys(world.blacklists ?? {}), ...noted])].flatMap((frontend): Blacklisting[] => {
+  const noted = recordedBlacklistFrontends(node);
+  return [...new Set([...Object.keys(world.blacklists ?? {}), ...noted])].flatMap((frontend): BackendBlacklisting[] => {
     const list = blacklistOf(world, frontend);
     if (list === null) return noted.includes(frontend) && mayRun(world, frontend) ? [{ frontend, by: 'run' }] : [];
     const entry = list.find(({ id }) => id === row.id);
@@ -68,11 +68,11 @@ function mayRun({ cluster, hosts }: World, frontend: string): boolean {
 /** Returns the addresses of FEs that answer, but have not shown their list. */
 export const unreadBlacklists = ({ blacklists = {}, answers }: World): string[] =>
   Object.keys(blacklists).filter(
-    frontend => blacklists[frontend]?.known === false && doesAnswer(answers, nodeKey(frontend, 'starrocks-fe')),
+    frontend => blacklists[frontend]?.known === false && nodeAnswers(answers, nodeKey(frontend, 'starrocks-fe')),
   );
 
 /** Whether the next observation may show different blacklists although nobody has changed them. */
-export const changesByItself = ({ blacklists = {} }: World): boolean =>
+export const blacklistsMayChange = ({ blacklists = {} }: World): boolean =>
   Object.values(blacklists).some(list => !list.known || list.value.some(({ automatic }) => automatic));
 
 /** Returns the BackendIds on the list of any FE. */

@@ -1,15 +1,15 @@
 import { parseDocument } from 'yaml';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { changedValues } from './changed-settings.ts';
-import { confValues } from './conf-values.ts';
-import { servicesOf } from './place.ts';
+import { describeValueChanges } from './changed-settings.ts';
+import { parseCompiledConf } from './conf-values.ts';
+import { nodeServicesOf } from './place.ts';
 import { nodeKey } from './world.ts';
 
 /** The files of a machine from which Compose makes its containers. */
 export const DEFINITION_FILES: readonly string[] = ['docker-compose.yml', '.env'];
 
 /** Returns the text of a machine's file; undefined if there is none or it is not known. */
-type Texts = (address: string, path: string) => string | undefined;
+type ReadDefinitionFile = (address: string, path: string) => string | undefined;
 
 type Keys = Readonly<Record<string, unknown>>;
 
@@ -17,24 +17,26 @@ type Keys = Readonly<Record<string, unknown>>;
  * Names the values from cluster.yaml that differ in the containers of nodes, by node key: `FLAG true → True`. Nodes are
  * missing where none differs, or where the old definition is unknown.
  */
-export function changedDefinitions(
+export function describeDefinitionChanges(
   hosts: readonly CompiledHost[],
-  { now, wanted }: { readonly now: Texts; readonly wanted: Texts },
+  { now, wanted }: { readonly now: ReadDefinitionFile; readonly wanted: ReadDefinitionFile },
 ): Readonly<Record<string, string>> {
   // Machines of the same shape have the same Compose file.
   const parsed = new Map<string, Keys>();
   const valuesIn = ([compose = '', env = '']: readonly (string | undefined)[], service: string) => {
     const services = parsed.get(compose) ?? servicesIn(compose);
     parsed.set(compose, services);
-    return services[service] === undefined ? undefined : valuesOf(keysOf(services[service]), confValues(env, {}));
+    return services[service] === undefined
+      ? undefined
+      : valuesOf(keysOf(services[service]), parseCompiledConf(env, {}));
   };
   const changes = hosts.flatMap(host => {
     const before = DEFINITION_FILES.map(path => now(host.address, path));
     const after = DEFINITION_FILES.map(path => wanted(host.address, path));
     if (before.every((text, at) => text === after[at])) return [];
-    return servicesOf(host).flatMap(({ name }) => {
+    return nodeServicesOf(host).flatMap(({ name }) => {
       const [was, is] = [valuesIn(before, name), valuesIn(after, name)];
-      const change = was === undefined || is === undefined ? '' : changedValues(was, is);
+      const change = was === undefined || is === undefined ? '' : describeValueChanges(was, is);
       return change === '' ? [] : [[nodeKey(host.address, name), change] as const];
     });
   });

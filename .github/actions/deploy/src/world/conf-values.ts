@@ -1,49 +1,50 @@
-import { truthWord } from '#compiler/rules/truth-word.ts';
+import { parseBooleanWord } from '#compiler/rules/truth-word.ts';
 
-const LATER = ['JAVA_OPTS_FOR_JDK_11', 'JAVA_OPTS_FOR_JDK_9_AND_LATER', 'JAVA_OPTS_FOR_JDK_9'];
+const NEWER_JAVA_OPTS = ['JAVA_OPTS_FOR_JDK_11', 'JAVA_OPTS_FOR_JDK_9_AND_LATER', 'JAVA_OPTS_FOR_JDK_9'];
 
 /** Returns the JVM options that the start script uses: the line for a later Java if there is one, else the general line. */
-export const javaLine = (conf: ReadonlyMap<string, string>): string =>
-  [...LATER, 'JAVA_OPTS'].map(name => conf.get(name)).find(text => text !== undefined) ?? '';
+export const javaOptionsOf = (conf: ReadonlyMap<string, string>): string =>
+  [...NEWER_JAVA_OPTS, 'JAVA_OPTS'].map(name => conf.get(name)).find(text => text !== undefined) ?? '';
 
 /** Returns the heap in MiB. start_fe.sh uses 8192 MiB if the conf names none; of several, Java uses the last. */
 export function heapMib(conf: ReadonlyMap<string, string>): number {
-  const last = [...javaLine(conf).matchAll(/-Xmx(\d+)([kmgt]?)\b/gi)].at(-1);
+  const last = [...javaOptionsOf(conf).matchAll(/-Xmx(\d+)([kmgt]?)\b/gi)].at(-1);
   if (last === undefined) return 8192;
   return (Number(last[1]) * 1024 ** ' kmgt'.indexOf(last[2]?.toLowerCase() || ' ')) / 2 ** 20;
 }
 
 /** Returns a value as a conf file has it: StarRocks shows a list as `[a, b]`. */
-export const asWritten = (shown: string): string => shown.replace(/^\[(.*)\]$/, '$1').replaceAll(', ', ',');
+export const toConfSyntax = (shown: string): string => shown.replace(/^\[(.*)\]$/, '$1').replaceAll(', ', ',');
 
 /** Reads the value of a boolean setting; undefined if the text is no boolean. */
-export const truthOf = (value: string): boolean | undefined =>
-  /^[01]$/.test(value) ? value === '1' : truthWord(value);
+export const parseConfBoolean = (value: string): boolean | undefined =>
+  /^[01]$/.test(value) ? value === '1' : parseBooleanWord(value);
 
 const WHOLE = /^[+-]?\d+$/;
 const FRACTION = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 
 /** Whether StarRocks shows the written value as `shown`: `true` for 1, 80 for 080, 5.0E-5 for 0.00005. */
-export function isShownAs(shown: string, written: string): boolean {
-  if (shown === 'true' || shown === 'false') return String(truthOf(written)) === shown;
+export function matchesShownValue(shown: string, written: string): boolean {
+  if (shown === 'true' || shown === 'false') return String(parseConfBoolean(written)) === shown;
   if (WHOLE.test(shown) && WHOLE.test(written)) return BigInt(shown) === BigInt(written);
   // A BE prints six digits of a fraction.
   if (FRACTION.test(shown) && FRACTION.test(written))
     return Number(shown).toPrecision(6) === Number(written).toPrecision(6);
-  return asWritten(shown) === asWritten(written);
+  return toConfSyntax(shown) === toConfSyntax(written);
 }
 
 type Setting = readonly [name: string, value: string];
 type Variables = Readonly<Record<string, string>>;
 
 /** Reads a conf file or an env file that the compiler wrote, and fills in ${VARIABLES} as StarRocks does. */
-export const confValues = (text: string, env: Variables): Map<string, string> => filledIn(assignments(text), env);
+export const parseCompiledConf = (text: string, env: Variables): Map<string, string> =>
+  filledIn(assignments(text), env);
 
 /**
  * Reads a conf file that a person wrote, as the node does. Its start script takes the names in capitals. An FE reads the
  * others as Java's properties, and a BE or CN line by line (configbase.cpp).
  */
-export function confAsRead(kind: 'fe' | 'be' | 'cn', text: string, env: Variables): Map<string, string> {
+export function parseHandWrittenConf(kind: 'fe' | 'be' | 'cn', text: string, env: Variables): Map<string, string> {
   const isOfScript = ([name]: Setting): boolean => /^[A-Z][A-Z0-9_]*$/.test(name);
   // The script's `read` joins a line that ends with a backslash to the next one.
   const ofScript = assignments(text.replace(/\\(.)/gs, (pair, next) => (next === '\n' ? '' : pair)));

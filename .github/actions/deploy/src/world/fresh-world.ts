@@ -1,8 +1,16 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { BeIndex, ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { type BackendRow, type FeData, type FrontendRow, type HostWorld, known, unknown, type World } from './world.ts';
+import {
+  type BackendRow,
+  type FeData,
+  type FrontendRow,
+  known,
+  type ObservedMachine,
+  unknown,
+  type World,
+} from './world.ts';
 
-export const EMPTY_FE: FeData = {
+export const EMPTY_FE_DATA: FeData = {
   meta: 'empty',
   image: null,
   cluster_id: null,
@@ -10,7 +18,7 @@ export const EMPTY_FE: FeData = {
 };
 
 /** A machine that this tool never touched and that has everything a deploy needs; `memory` is in bytes. */
-export const freshMachine = (memory: number): HostWorld => ({
+export const freshMachine = (memory: number): ObservedMachine => ({
   clock_skew_ms: 0,
   docker: known({ engine: '28', compose: '2.26' }),
   marker: null,
@@ -20,7 +28,7 @@ export const freshMachine = (memory: number): HostWorld => ({
   by_hand: [],
   strangers: [],
   vacant: [],
-  fe: EMPTY_FE,
+  fe: EMPTY_FE_DATA,
   be: {},
   listeners: [],
   disks: [],
@@ -39,7 +47,12 @@ export const freshWorld = (desired: ClusterJson, memory = Number.POSITIVE_INFINI
 });
 
 /** The row of an FE that was just added and has sent no heartbeat yet. */
-export const newFrontend = (host: string, port: number, role: FrontendRow['role'], clusterId: string): FrontendRow => ({
+export const newFrontendRow = (
+  host: string,
+  port: number,
+  role: FrontendRow['role'],
+  clusterId: string,
+): FrontendRow => ({
   name: `${host}_${port}`,
   host,
   edit_log_port: port,
@@ -56,7 +69,7 @@ export const newFrontend = (host: string, port: number, role: FrontendRow['role'
   raw: {},
 });
 
-export const newBackend = (host: string, port: number, index: BeIndex = 0): BackendRow => ({
+export const newBackendRow = (host: string, port: number, index: BeIndex = 0): BackendRow => ({
   ...(index === 'cn' && { computes: true }),
   id: hostPort(host, port),
   host,

@@ -1,23 +1,23 @@
-import { enumerated, plural } from '#compiler/diagnostics/counted.ts';
-import { blacklistings, unreadBlacklists } from './blacklists.ts';
+import { joinWithAnd, plural } from '#compiler/diagnostics/counted.ts';
+import { blacklistingsOf, unreadBlacklists } from './blacklists.ts';
 import { movedBackends } from './moved-machines.ts';
 import { isVoter } from './row.ts';
-import type { BeNode, View } from './situation.ts';
+import type { BeNode, ClusterView } from './situation.ts';
 import {
-  ailingBackends,
+  allBackends,
+  allFrontends,
   blacklistedBackends,
-  computing,
-  down,
-  drainedEmpty,
-  holders,
-  members,
-  missesData,
-  reachable,
-  strangeBackends,
-  unhealthyBefore,
-  up,
+  hasLostData,
+  holdsNoTablets,
+  isComputeNode,
+  isNodeDown,
+  isNodeUp,
+  isSelectedAndReachable,
+  undeclaredBackendRows,
+  unhealthyBackends,
+  unhealthyTabletBaseline,
 } from './situation.ts';
-import { type BackendRow, type FrontendRow, namedOtherwise } from './world.ts';
+import { type BackendRow, type FrontendRow, hasMetadataOfDroppedFe } from './world.ts';
 
 interface OneNode {
   readonly node: string;
@@ -28,7 +28,7 @@ interface Nodes {
 }
 
 /** Returns null if the gate holds, and otherwise the reason why it does not, as one clause. */
-type Check<Fields> = (v: View, gate: Fields) => string | null;
+type Check<Fields> = (v: ClusterView, gate: Fields) => string | null;
 
 /** Returns its argument. It only lets the type checker infer the fields of each kind of gate. */
 const gate = <Fields>(check: Check<Fields>) => check;
@@ -36,14 +36,14 @@ const gate = <Fields>(check: Check<Fields>) => check;
 /** Conditions that must hold in the live cluster right before a step. */
 const gates = {
   /** No cluster exists: every machine answered, and none has a trace of an FE or a BE. */
-  'nothing-founded': gate<{ readonly founder: string }>(foundedBy),
+  'nothing-founded': gate<{ readonly founder: string }>(whyFoundingIsForbidden),
   /** Without this FE, the followers that are up are still a majority. */
   'quorum-without': gate<OneNode>(quorumWithout),
   /** The cluster has exactly two followers, and both are up. */
   'both-vote': gate<unknown>(v => {
-    const voters = electing(v);
+    const voters = voterRows(v);
     if (voters.length !== 2) return `the cluster has ${plural(voters.length, 'follower')}`;
-    const sick = voters.find(row => !isUp(v, row));
+    const sick = voters.find(row => !isFrontendRowUp(v, row));
     return sick === undefined ? null : `the drop needs the votes of both followers, and ${sick.host} is not healthy`;
   }),
   /** The replicas and location labels allow these BEs to be down together. */
@@ -54,7 +54,7 @@ const gates = {
   'compute-without': gate<Nodes>(computeWithout),
   /** The node is down already, so that stopping it costs nothing. */
   'already-down': gate<OneNode>((v, { node: key }) =>
-    [...members(v), ...holders(v)].some(node => node.key === key && down(node))
+    [...allFrontends(v), ...allBackends(v)].some(node => node.key === key && isNodeDown(node))
       ? null
       : `${key} answers, or its state is unknown`,
   ),
@@ -68,7 +68,9 @@ const gates = {
   /** The leader has no row for the node, or one under another name: the cluster does not need its metadata. */
   'not-a-member': gate<OneNode>((v, { node: key }) =>
     v.rows !== null &&
-    members(v).every(node => node.key !== key || node.row === null || namedOtherwise(node.machine?.fe, node.row))
+    allFrontends(v).every(
+      node => node.key !== key || node.row === null || hasMetadataOfDroppedFe(node.machine?.fe, node.row),
+    )
       ? null
       : `${key} is registered, or no leader answers`,
   ),
@@ -93,22 +95,23 @@ const gates = {
 
 type Gates = typeof gates;
 
-export type Gate = {
+export type SafetyGate = {
   [Kind in keyof Gates]: { readonly kind: Kind } & (Gates[Kind] extends Check<infer Fields> ? Fields : never);
 }[keyof Gates];
 
 /** Returns null if the gate holds, and otherwise the reason why it does not, as one clause. */
-export const holds = (one: Gate, v: View): string | null => (gates[one.kind] as Check<Gate>)(v, one);
+export const whyGateFails = (one: SafetyGate, v: ClusterView): string | null =>
+  (gates[one.kind] as Check<SafetyGate>)(v, one);
 
 /** Returns null if all gates hold, and otherwise the reason of the first one that does not. */
-export const allHold = (all: readonly Gate[], v: View): string | null =>
-  all.map(one => holds(one, v)).find(reason => reason !== null) ?? null;
+export const whyAnyGateFails = (all: readonly SafetyGate[], v: ClusterView): string | null =>
+  all.map(one => whyGateFails(one, v)).find(reason => reason !== null) ?? null;
 
 /**
  * A second cluster looks healthy and takes over the machines of the first one (seen on a real FE). So any trace of an
  * earlier cluster forbids founding, and so does any machine that does not answer.
  */
-function foundedBy(v: View, { founder }: { readonly founder: string }): string | null {
+function whyFoundingIsForbidden(v: ClusterView, { founder }: { readonly founder: string }): string | null {
   for (const host of v.desired.hosts) {
     const answer = v.world.hosts[host.address];
     if (answer === undefined || !answer.known) {
@@ -136,21 +139,21 @@ function foundedBy(v: View, { founder }: { readonly founder: string }): string |
   return null;
 }
 
-export const electing = (v: View) => (v.rows?.frontends ?? []).filter(isVoter);
+export const voterRows = (v: ClusterView) => (v.rows?.frontends ?? []).filter(isVoter);
 
-export const isUp = (v: View, row: FrontendRow): boolean =>
-  members(v).some(node => node.row === row && up(node, v.memory));
+export const isFrontendRowUp = (v: ClusterView, row: FrontendRow): boolean =>
+  allFrontends(v).some(node => node.row === row && isNodeUp(node, v.memory));
 
 export const majority = (followers: number): number => Math.floor(followers / 2) + 1;
 
-function quorumWithout(v: View, { node: key }: OneNode): string | null {
-  const node = members(v).find(candidate => candidate.key === key);
+function quorumWithout(v: ClusterView, { node: key }: OneNode): string | null {
+  const node = allFrontends(v).find(candidate => candidate.key === key);
   if (node === undefined) return `${key} is not an FE of this cluster`;
   if (v.rows === null) return 'no leader answers, so it is unknown whether the other followers are a majority';
-  if (node.row?.role === 'OBSERVER' || node.row?.last_heartbeat === null || down(node)) return null;
-  const followers = electing(v);
+  if (node.row?.role === 'OBSERVER' || node.row?.last_heartbeat === null || isNodeDown(node)) return null;
+  const followers = voterRows(v);
   const others = followers.filter(row => row.host !== node.host.address);
-  const missing = others.filter(row => !isUp(v, row));
+  const missing = others.filter(row => !isFrontendRowUp(v, row));
   const left = others.length - missing.length;
   const needed = majority(followers.length);
   if (left >= needed) return null;
@@ -159,26 +162,26 @@ function quorumWithout(v: View, { node: key }: OneNode): string | null {
 }
 
 /** How many BEs may be down together so that every tablet keeps a majority of its replicas. */
-export const replicasAway = (replication: number): number => Math.floor((replication - 1) / 2);
+export const maxBackendsDown = (replication: number): number => Math.floor((replication - 1) / 2);
 
-const waveOf = (v: View, keys: readonly string[]): readonly BeNode[] =>
-  holders(v).filter(node => node.row !== null && keys.includes(node.key));
+const waveOf = (v: ClusterView, keys: readonly string[]): readonly BeNode[] =>
+  allBackends(v).filter(node => node.row !== null && keys.includes(node.key));
 
-function replicasWithout(v: View, gate: Nodes): string | null {
-  if (v.rows !== null && waveOf(v, gate.nodes).every(node => down(node) || drainedEmpty(node))) return null;
+function replicasWithout(v: ClusterView, gate: Nodes): string | null {
+  if (v.rows !== null && waveOf(v, gate.nodes).every(node => isNodeDown(node) || holdsNoTablets(node))) return null;
   return othersStandIn(v, gate) ?? unreadBlacklist(v) ?? moreUnhealthy(v);
 }
 
-function othersStandIn(v: View, { nodes: keys }: Nodes): string | null {
+function othersStandIn(v: ClusterView, { nodes: keys }: Nodes): string | null {
   if (v.rows === null) return 'no leader answers, so it is unknown which BEs are alive';
   const ailing = [
-    ...ailingBackends(v),
-    ...v.leavingBackends.filter(node => !up(node, v.memory)),
+    ...unhealthyBackends(v),
+    ...v.leavingBackends.filter(node => !isNodeUp(node, v.memory)),
     ...blacklistedBackends(v),
   ];
   const away = new Set([
-    ...ailing.filter(node => node.row !== null && !drainedEmpty(node)).map(node => node.key),
-    ...strangeBackends(v)
+    ...ailing.filter(node => node.row !== null && !holdsNoTablets(node)).map(node => node.key),
+    ...undeclaredBackendRows(v)
       .filter(row => !row.alive && row.computes !== true)
       .map(row => row.host),
     ...keys,
@@ -186,7 +189,7 @@ function othersStandIn(v: View, { nodes: keys }: Nodes): string | null {
   const wave = waveOf(v, keys);
   const locations = new Set(wave.map(node => node.host.location));
   if (locations.size > 1) return `${[...locations].join(' and ')} would be down at the same time`;
-  const allowed = replicasAway(v.desired.default_replication_num);
+  const allowed = maxBackendsDown(v.desired.default_replication_num);
   if (away.size > allowed) {
     return `${away.size} BEs would be down (${[...away].join(', ')}), but ${v.desired.default_replication_num} replicas allow only ${allowed}${blacklistClauses(v, keys)}`;
   }
@@ -194,71 +197,74 @@ function othersStandIn(v: View, { nodes: keys }: Nodes): string | null {
 }
 
 /** Names the other nodes that run but count as down: `; 10.0.0.1/starrocks-be is on the blacklist of 10.0.0.2`. */
-const blacklistClauses = (v: View, keys: readonly string[]): string =>
+const blacklistClauses = (v: ClusterView, keys: readonly string[]): string =>
   blacklistedBackends(v)
-    .filter(node => !keys.includes(node.key) && up(node, v.memory))
+    .filter(node => !keys.includes(node.key) && isNodeUp(node, v.memory))
     .map(node => {
-      const frontends = blacklistings(v.world, node).map(({ frontend }) => frontend);
-      return `; ${node.key} is on the blacklist of ${enumerated(frontends)}`;
+      const frontends = blacklistingsOf(v.world, node).map(({ frontend }) => frontend);
+      return `; ${node.key} is on the blacklist of ${joinWithAnd(frontends)}`;
     })
     .join('');
 
-function unreadBlacklist({ world }: View): string | null {
+function unreadBlacklist({ world }: ClusterView): string | null {
   const [frontend] = unreadBlacklists(world);
   return frontend === undefined ? null : `it is unknown which BEs the FE ${frontend} has on its blacklist`;
 }
 
-function moreUnhealthy(v: View): string | null {
+function moreUnhealthy(v: ClusterView): string | null {
   const unhealthy = v.rows?.unhealthy_tablets ?? null;
-  const before = unhealthyBefore(v);
+  const before = unhealthyTabletBaseline(v);
   if (unhealthy !== null && unhealthy > before)
     return `${unhealthy} tablets are unhealthy, compared with ${before} before this run`;
   return null;
 }
 
 /** How many compute nodes may be down together: a third of them, or one. */
-export const computeAway = (all: number): number => Math.max(1, Math.floor(all / 3));
+export const maxComputeNodesDown = (all: number): number => Math.max(1, Math.floor(all / 3));
 
-function computeWithout(v: View, { nodes: keys }: Nodes): string | null {
-  const all = v.backends.filter(node => computing(node) && node.row !== null);
-  if (all.every(node => !keys.includes(node.key) || down(node))) return null;
+function computeWithout(v: ClusterView, { nodes: keys }: Nodes): string | null {
+  const all = v.backends.filter(node => isComputeNode(node) && node.row !== null);
+  if (all.every(node => !keys.includes(node.key) || isNodeDown(node))) return null;
   const listed = new Set(blacklistedBackends(v));
-  const away = all.filter(node => keys.includes(node.key) || !up(node, v.memory) || listed.has(node));
-  const allowed = computeAway(all.length);
+  const away = all.filter(node => keys.includes(node.key) || !isNodeUp(node, v.memory) || listed.has(node));
+  const allowed = maxComputeNodesDown(all.length);
   if (away.length <= allowed) return unreadBlacklist(v);
   return `${away.length} of ${all.length} compute nodes would be down (${away.map(node => node.key).join(', ')}), and ${allowed} may be${blacklistClauses(v, keys)}`;
 }
 
-function othersHealthy(v: View, { nodes: keys }: Nodes): string | null {
-  const sick = [...members(v), ...holders(v)].find(
-    node => node.row !== null && !keys.includes(node.key) && !up(node, v.memory),
+function othersHealthy(v: ClusterView, { nodes: keys }: Nodes): string | null {
+  const sick = [...allFrontends(v), ...allBackends(v)].find(
+    node => node.row !== null && !keys.includes(node.key) && !isNodeUp(node, v.memory),
   );
   return sick === undefined ? null : `${sick.key} is not healthy`;
 }
 
 /** An FE counts as a voter until its row is gone, so a majority that includes it must write the drop to the journal. */
-export const neededForDrop = (v: View): number => majority(electing(v).length);
+export const votesNeededForDrop = (v: ClusterView): number => majority(voterRows(v).length);
 
-function frontendGone(v: View, { node: key }: OneNode): string | null {
-  const node = members(v).find(candidate => candidate.key === key);
+function frontendGone(v: ClusterView, { node: key }: OneNode): string | null {
+  const node = allFrontends(v).find(candidate => candidate.key === key);
   if (node?.row == null || v.rows === null) return `${key} is not registered, or no leader answers`;
   if (v.rows.leader === node.host.address) return `${node.host.address} is the leader`;
-  const still = node.machine === null ? !node.row.alive : down(node);
+  const still = node.machine === null ? !node.row.alive : isNodeDown(node);
   if (!still) return `${key} runs, or its state is unknown`;
   if (node.row.role === 'OBSERVER') return null;
-  const others = electing(v).filter(row => row !== node.row);
-  const left = others.filter(row => isUp(v, row)).length;
-  const needed = neededForDrop(v);
+  const others = voterRows(v).filter(row => row !== node.row);
+  const left = others.filter(row => isFrontendRowUp(v, row)).length;
+  const needed = votesNeededForDrop(v);
   return left >= needed
     ? null
     : `${left} of the other ${others.length} followers are up, but a majority needs ${needed}`;
 }
 
 /** BEs that can take tablets, without the given ones. */
-export const takers = (v: View, keys: readonly string[]): BeNode[] =>
+export const tabletTargets = (v: ClusterView, keys: readonly string[]): BeNode[] =>
   v.backends.filter(
     node =>
-      !keys.includes(node.key) && !computing(node) && up(node, v.memory) && node.row?.system_decommissioned === false,
+      !keys.includes(node.key) &&
+      !isComputeNode(node) &&
+      isNodeUp(node, v.memory) &&
+      node.row?.system_decommissioned === false,
   );
 
 const tooFew = (left: readonly BeNode[], needed: number): string | null =>
@@ -266,11 +272,11 @@ const tooFew = (left: readonly BeNode[], needed: number): string | null =>
     ? `only ${plural(left.length, 'BE')} would remain, but each tablet needs ${needed} replicas`
     : null;
 
-function backendsWithout(v: View, { nodes: keys }: Nodes): string | null {
-  const left = takers(v, keys);
+function backendsWithout(v: ClusterView, { nodes: keys }: Nodes): string | null {
+  const left = tabletTargets(v, keys);
   const few = tooFew(left, v.desired.default_replication_num);
   if (few !== null) return few;
-  const leaving = holders(v).filter(node => keys.includes(node.key) || node.row?.system_decommissioned === true);
+  const leaving = allBackends(v).filter(node => keys.includes(node.key) || node.row?.system_decommissioned === true);
   const data = sum(leaving, 'DataUsedCapacity');
   const room = sum(left, 'AvailCapacity');
   if (data === null || room === null || data <= room) return null;
@@ -280,53 +286,55 @@ function backendsWithout(v: View, { nodes: keys }: Nodes): string | null {
 const gigabytes = (bytes: number): string => `${(bytes / 1024 ** 3).toFixed(1)} GB`;
 
 /** Returns how much data the BE has; null if its row does not show that. */
-export const dataBytes = ({ raw }: BackendRow): number | null => bytes(raw['DataUsedCapacity'] ?? '');
+export const backendDataBytes = ({ raw }: BackendRow): number | null => parseShownBytes(raw['DataUsedCapacity'] ?? '');
 
 /** Total bytes in that column; null if a row does not show them. */
 function sum(nodes: readonly BeNode[], column: string): number | null {
-  const sizes = nodes.map(({ row }) => bytes(row?.raw[column] ?? ''));
+  const sizes = nodes.map(({ row }) => parseShownBytes(row?.raw[column] ?? ''));
   return sizes.reduce<number | null>((all, size) => (all === null || size === null ? null : all + size), 0);
 }
 
 /** Reads `76.209 GB` as StarRocks prints it (DebugUtil.getByteUint). */
-export function bytes(text: string): number | null {
+export function parseShownBytes(text: string): number | null {
   const [, number, unit = ''] = /^([\d.]+) ?(B|KB|MB|GB|TB|PB)$/.exec(text) ?? [];
   return number === undefined ? null : Number(number) * 1024 ** ['B', 'KB', 'MB', 'GB', 'TB', 'PB'].indexOf(unit);
 }
 
-function drained(v: View, { node: key }: OneNode): string | null {
-  const row = holders(v).find(node => node.key === key)?.row;
+function drained(v: ClusterView, { node: key }: OneNode): string | null {
+  const row = allBackends(v).find(node => node.key === key)?.row;
   if (row == null) return `${key} is not registered`;
   if (row.computes === true) return null;
   if (!row.system_decommissioned) return `${key} still takes tablets`;
   return row.tablet_num === 0 ? null : `${key} still holds ${row.tablet_num} tablets`;
 }
 
-function replacedElsewhere(v: View, { node: key }: OneNode): string | null {
+function replacedElsewhere(v: ClusterView, { node: key }: OneNode): string | null {
   const row = v.backends.find(node => node.key === key)?.row;
   const torn = v.rows?.unhealthy_tablets ?? null;
   if (row == null) return `${key} is not registered`;
   if (row.alive) return `${key} is alive`;
   if (row.tablet_num > 0) return `the leader still counts ${row.tablet_num} tablets on ${key}`;
   if (torn !== 0) return torn === null ? 'the number of unhealthy tablets is unknown' : `${torn} tablets are unhealthy`;
-  return tooFew(takers(v, [key]), v.desired.default_replication_num);
+  return tooFew(tabletTargets(v, [key]), v.desired.default_replication_num);
 }
 
 /** Names the BE's empty folders whose disks are in /etc/fstab but not mounted; null if there are none. */
-export function notMounted(node: BeNode): string | null {
+export function describeUnmountedDisks(node: BeNode): string | null {
   const unmounted = node.machine?.be[node.service.name]?.lost?.filter(folder => folder.unmounted) ?? [];
   if (unmounted.length === 0) return null;
   return `/etc/fstab has a disk for ${unmounted.map(({ path }) => path).join(' and ')}, and it is not mounted`;
 }
 
-function disksSpared(v: View, { node: key }: OneNode): string | null {
+function disksSpared(v: ClusterView, { node: key }: OneNode): string | null {
   const node = v.backends.find(one => one.key === key);
   if (node === undefined || v.rows === null) return `${key} is not a BE of this cluster, or no leader answers`;
-  const unmounted = notMounted(node);
+  const unmounted = describeUnmountedDisks(node);
   if (unmounted !== null) return unmounted;
-  const away = holders(v).filter(one => one !== node && one.row !== null && !drainedEmpty(one) && !up(one, v.memory));
+  const away = allBackends(v).filter(
+    one => one !== node && one.row !== null && !holdsNoTablets(one) && !isNodeUp(one, v.memory),
+  );
   if (node.host.disks_lost === true) {
-    const coming = away.find(one => reachable(one) && !missesData(one));
+    const coming = away.find(one => isSelectedAndReachable(one) && !hasLostData(one));
     return coming === undefined ? null : `${coming.key} must start first`;
   }
   const [sick] = away;
@@ -338,11 +346,11 @@ function disksSpared(v: View, { node: key }: OneNode): string | null {
   return scarce === 0 ? null : `${scarce} of its tablets have too few healthy replicas on other BEs`;
 }
 
-function intactMajority(v: View, { node: key }: OneNode): string | null {
-  const node = members(v).find(candidate => candidate.key === key);
-  const voters = electing(v);
+function intactMajority(v: ClusterView, { node: key }: OneNode): string | null {
+  const node = allFrontends(v).find(candidate => candidate.key === key);
+  const voters = voterRows(v);
   if (node?.row == null || !voters.includes(node.row)) return null;
-  const intact = voters.filter(row => row !== node.row && isUp(v, row));
+  const intact = voters.filter(row => row !== node.row && isFrontendRowUp(v, row));
   const needed = majority(voters.length);
   return intact.length >= needed
     ? null

@@ -1,30 +1,44 @@
 import { isAtLeast } from '#compiler/releases/order.ts';
-import { SINCE } from '#compiler/releases/release-table.ts';
-import { type Operation, statementOn, stops } from './operation.ts';
-import { down, type FeNode, type Node, releasesShown, up, type View } from './situation.ts';
+import { FIRST_RELEASE_WITH } from '#compiler/releases/release-table.ts';
+import { nodeStatement, type Operation, stopsService } from './operation.ts';
+import {
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
+  isNodeDown,
+  isNodeUp,
+  observedReleases,
+} from './situation.ts';
 
 /**
  * Returns the operations that stop this FE, changed so that no client is cut off: the FE finishes its queries, and a
  * leader hands over first. Only for an FE that stops alone, because the other FEs must serve its clients meanwhile.
  */
-export function gracefully(v: View, node: FeNode, operations: readonly Operation[]): readonly Operation[] {
+export function withGracefulExit(v: ClusterView, node: FeNode, operations: readonly Operation[]): readonly Operation[] {
   const leads = node.row?.role === 'LEADER';
-  if (down(node) || !runsAtLeast(node, leads ? SINCE.leaderDrains : SINCE.followerDrains)) return operations;
-  return [...handOver(v, node), ...operations.map(one => (stops(one) ? { ...one, graceful: true as const } : one))];
+  if (
+    isNodeDown(node) ||
+    !runsReleaseAtLeast(node, leads ? FIRST_RELEASE_WITH.leaderDrains : FIRST_RELEASE_WITH.followerDrains)
+  )
+    return operations;
+  return [
+    ...leaderTransferOperations(v, node),
+    ...operations.map(one => (stopsService(one) ? { ...one, graceful: true as const } : one)),
+  ];
 }
 
 /** Returns the statement with which this FE hands its leadership over; [] if it does not lead, or cannot do that. */
-export function handOver(v: View, node: FeNode): readonly Operation[] {
-  if (node.row?.role !== 'LEADER' || !runsAtLeast(node, SINCE.transferLeader)) return [];
+export function leaderTransferOperations(v: ClusterView, node: FeNode): readonly Operation[] {
+  if (node.row?.role !== 'LEADER' || !runsReleaseAtLeast(node, FIRST_RELEASE_WITH.transferLeader)) return [];
   const next = v.frontends.find(one => canLead(v, one));
-  return next === undefined ? [] : [statementOn(next, 'transferLeader')];
+  return next === undefined ? [] : [nodeStatement(next, 'transferLeader')];
 }
 
 /** Checks the running release, not the declared one. The row may be older than the container, so both must agree. */
-export function runsAtLeast(node: Node, lowest: string): boolean {
-  const { told, tagged } = releasesShown(node);
+export function runsReleaseAtLeast(node: ClusterNode, lowest: string): boolean {
+  const { told, tagged } = observedReleases(node);
   const releases = [told, tagged].filter(release => release !== null);
   return releases.length > 0 && releases.every(release => /^\d/.test(release) && isAtLeast(release, lowest));
 }
 
-const canLead = (v: View, node: FeNode): boolean => node.row?.role === 'FOLLOWER' && up(node, v.memory);
+const canLead = (v: ClusterView, node: FeNode): boolean => node.row?.role === 'FOLLOWER' && isNodeUp(node, v.memory);

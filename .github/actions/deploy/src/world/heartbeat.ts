@@ -8,7 +8,7 @@ interface Beat {
 }
 
 /** The leader sends a heartbeat every 5 s and marks a node dead after about 20 s: two missed ones and a margin. */
-const UNHEARD_MS = 12_000;
+const MISSED_HEARTBEATS_MS = 12_000;
 
 /** Ignores dead rows: after the leader's clock was set back, their last heartbeat may lie in the future. */
 export const newestHeartbeat = memoize((rows: readonly Beat[]): string | null => {
@@ -24,27 +24,27 @@ export const newestHeartbeat = memoize((rows: readonly Beat[]): string | null =>
  * stays Alive for about 20 s and still answers SELECT 1 (seen on a real FE). Both times are by the leader's clock.
  * @param newest `newestHeartbeat` of all rows of the same kind
  */
-export function isUnheard({ last_heartbeat }: Beat, newest: string | null): boolean {
+export function missesHeartbeats({ last_heartbeat }: Beat, newest: string | null): boolean {
   // Most rows have the same time. This saves slow parsing, because a plan for many machines compares very often.
   if (last_heartbeat === null || newest === null || last_heartbeat === newest) return false;
-  return milliseconds(newest) - milliseconds(last_heartbeat) > UNHEARD_MS;
+  return parseRowTime(newest) - parseRowTime(last_heartbeat) > MISSED_HEARTBEATS_MS;
 }
 
 /** Milliseconds by which the measured difference of two clocks may be wrong, with a margin. */
-const DOUBT_MS = 10_000;
+const CLOCK_TOLERANCE_MS = 10_000;
 
 /**
  * Whether the leader has had a heartbeat since the node's container started. The two times are by different clocks.
  * @param started ISO 8601, by the clock of the node's machine
  * @param skews clock of the node's machine and of the leader's machine minus the runner's clock, in milliseconds
  */
-export const heardSince = (
+export const hasHeartbeatSince = (
   { last_heartbeat }: Beat,
   started: string,
   skews: { readonly node: number; readonly leader: number },
 ): boolean =>
   last_heartbeat !== null &&
-  milliseconds(last_heartbeat) - skews.leader - (Date.parse(started) - skews.node) > DOUBT_MS;
+  parseRowTime(last_heartbeat) - skews.leader - (Date.parse(started) - skews.node) > CLOCK_TOLERANCE_MS;
 
 /**
  * Whether the container has started again, and the leader's row does not show that yet. Both times are by the node's
@@ -52,11 +52,11 @@ export const heardSince = (
  * @param started ISO 8601
  * @param shown the start time in the row, in whole seconds
  */
-export const isNews = (started: string, shown: string | null): boolean =>
-  shown !== null && Date.parse(started) - milliseconds(shown) > 1000;
+export const isRestartUnreported = (started: string, shown: string | null): boolean =>
+  shown !== null && Date.parse(started) - parseRowTime(shown) > 1000;
 
 /**
  * Parses a row's time into milliseconds. Returns NaN for NULL and for the model's time `now`, so that they never
  * compare as older.
  */
-export const milliseconds = (time: string): number => Date.parse(`${time.replace(' ', 'T')}Z`);
+export const parseRowTime = (time: string): number => Date.parse(`${time.replace(' ', 'T')}Z`);

@@ -1,17 +1,17 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { FROM_CLUSTER_YAML } from '#compiler/emit/conf.ts';
-import { type KnownDigests, standsFor } from '#compiler/emit/kept-digests.ts';
-import { Shared } from '#compiler/emit/shared.ts';
-import { textsInFolder } from '#compiler/emit/texts-in-folder.ts';
-import { confKind } from '#compiler/releases/conf-names.ts';
-import { isLive, liveDefault, type Node } from '#compiler/releases/live-settings.ts';
+import { USER_LINES_HEADING } from '#compiler/emit/conf.ts';
+import { digestMatchesTexts, type KnownDigests } from '#compiler/emit/kept-digests.ts';
+import { RenderCache } from '#compiler/emit/shared.ts';
+import { serviceTextsInFolder } from '#compiler/emit/texts-in-folder.ts';
+import { confValueKind } from '#compiler/releases/conf-names.ts';
+import { type FeOrBe, isLiveSetting, settingDefault } from '#compiler/releases/live-settings.ts';
 import { holdsSecret } from '#compiler/rules/secret-conf.ts';
-import { asWritten, confValues, truthOf } from './conf-values.ts';
-import { servicesOf } from './place.ts';
+import { parseCompiledConf, parseConfBoolean, toConfSyntax } from './conf-values.ts';
+import { nodeServicesOf } from './place.ts';
 import { containerAt, type LiveChange, nodeKey, type World } from './world.ts';
 
 /** Returns the text of a machine's file; undefined if there is none or it is not known. */
-export type Texts = (address: string, path: string) => string | undefined;
+export type MachineFileReader = (address: string, path: string) => string | undefined;
 
 /**
  * Returns the settings that running nodes can take without a restart, by node key. A node that also differs in anything
@@ -19,36 +19,40 @@ export type Texts = (address: string, path: string) => string | undefined;
  * @param of.now reads the files that the nodes started with, or have taken live since
  * @param of.known digests that earlier releases of this program computed
  */
-export function liveChanges(
+export function findLiveChanges(
   desired: ClusterJson,
-  { wanted, now, known }: { readonly wanted: Texts; readonly now: Texts; readonly known: KnownDigests },
+  {
+    wanted,
+    now,
+    known,
+  }: { readonly wanted: MachineFileReader; readonly now: MachineFileReader; readonly known: KnownDigests },
   world: Pick<World, 'hosts'>,
 ): Readonly<Record<string, LiveChange>> {
   const { hosts, version } = desired;
-  const shared = new Shared();
+  const shared = new RenderCache();
   const found: Record<string, LiveChange> = {};
   for (const host of hosts) {
-    for (const { name, kind, digest } of servicesOf(host)) {
+    for (const { name, kind, digest } of nodeServicesOf(host)) {
       const key = nodeKey(host.address, name);
       const { digest: from, changing = [] } = containerAt(world.hosts, key) ?? {};
       const path = confPath(host, name);
       const [before, after] = [now(host.address, path), wanted(host.address, path)];
       if (from === undefined || before === undefined || after === undefined) continue;
       if (from === digest && changing.length === 0) continue;
-      const settings = liveSettings(kind, version, { before, after, changing });
+      const settings = liveSettingChanges(kind, version, { before, after, changing });
       const names = new Set(Object.keys(settings));
       if (names.size === 0) continue;
       const texts = new Map(host.files.map(file => [file.path, wanted(host.address, file.path) ?? '']));
       const isOf = (one: string, text: string) => {
-        const all = textsInFolder(host, name, new Map([...texts, [path, text]]), shared);
-        return standsFor(one, all, version, known.get(`${host.address} ${name}`) ?? []);
+        const all = serviceTextsInFolder(host, name, new Map([...texts, [path, text]]), shared);
+        return digestMatchesTexts(one, all, version, known.get(`${host.address} ${name}`) ?? []);
       };
       // The change is live only if putting the old values back gives exactly the container's digest.
       if (isOf(digest, after) && isOf(from, withOld(after, before, names)))
         found[key] = { from, to: digest, path, settings };
     }
   }
-  const isForAll = isForAllFrontends(desired, wanted);
+  const isForAll = sharedByAllFrontends(desired, wanted);
   return Object.fromEntries(
     Object.entries(found).filter(
       ([key, { settings }]) => !key.endsWith('/starrocks-fe') || Object.entries(settings).every(isForAll),
@@ -63,12 +67,14 @@ export const confPath = ({ files }: CompiledHost, name: string): string =>
  * Returns a test of whether cluster.yaml gives a setting this value on every FE. StarRocks sets a value on all FEs at
  * once, so a single FE that must keep another value rules a live change out.
  */
-export function isForAllFrontends(
+export function sharedByAllFrontends(
   { hosts, version }: ClusterJson,
-  wanted: Texts,
+  wanted: MachineFileReader,
 ): (setting: readonly [name: string, value: string]) => boolean {
   const frontends = hosts.filter(({ fe }) => fe !== null);
-  const values = frontends.map(host => confValues(wanted(host.address, confPath(host, 'starrocks-fe')) ?? '', {}));
+  const values = frontends.map(host =>
+    parseCompiledConf(wanted(host.address, confPath(host, 'starrocks-fe')) ?? '', {}),
+  );
   return ([name, value]) => values.every(of => shownAs('fe', name, of.get(name), version) === value);
 }
 
@@ -76,8 +82,8 @@ export function isForAllFrontends(
  * Returns the settings that differ and that a running node can take over.
  * @param of.changing settings that a killed run may have changed in the process, whatever its conf file says
  */
-export function liveSettings(
-  node: Node,
+export function liveSettingChanges(
+  node: FeOrBe,
   release: string,
   {
     before,
@@ -85,12 +91,12 @@ export function liveSettings(
     changing,
   }: { readonly before: string; readonly after: string; readonly changing: readonly string[] },
 ): Readonly<Record<string, string>> {
-  const [was, is] = [confValues(before, {}), confValues(after, {})];
+  const [was, is] = [parseCompiledConf(before, {}), parseCompiledConf(after, {})];
   const differing = [...was.keys(), ...is.keys()].filter(name => was.get(name) !== is.get(name));
   const names = [...new Set([...differing, ...changing])];
   return Object.fromEntries(
     names.flatMap(name => {
-      const value = holdsSecret(name, was.get(name) ?? '') ? null : liveValue(node, name, is.get(name), release);
+      const value = holdsSecret(name, was.get(name) ?? '') ? null : liveSettingValue(node, name, is.get(name), release);
       return value === null ? [] : [[name, value] as const];
     }),
   );
@@ -100,8 +106,15 @@ export function liveSettings(
  * Returns the value that a running node is to get for a line of its conf file; null if that line needs a restart.
  * @param written undefined without a line, which means the default
  */
-export const liveValue = (node: Node, name: string, written: string | undefined, release: string): string | null =>
-  holdsSecret(name, written ?? '') || !isLive(node, name, release) ? null : shownAs(node, name, written, release);
+export const liveSettingValue = (
+  node: FeOrBe,
+  name: string,
+  written: string | undefined,
+  release: string,
+): string | null =>
+  holdsSecret(name, written ?? '') || !isLiveSetting(node, name, release)
+    ? null
+    : shownAs(node, name, written, release);
 
 /** SQL and conf files read these in the same way: no quotes, variables or escapes, and no blanks around them. */
 const PLAIN = /^[\w.,:;/@%+=~*()-]+( [\w.,:;/@%+=~*()-]+)*$/;
@@ -112,19 +125,19 @@ const FORMS = { truth: /^(true|false)$/, whole: /^(0|-?[1-9]\d*)$/, number: /^-?
  * @param written in the conf file; undefined without a line, which means the default
  * @returns null if a running node might read it in another way than one that starts
  */
-function shownAs(node: Node, name: string, written: string | undefined, release: string): string | null {
-  const byDefault = liveDefault(node, name, release);
-  const value = written ?? (byDefault == null ? null : asWritten(byDefault));
+function shownAs(node: FeOrBe, name: string, written: string | undefined, release: string): string | null {
+  const byDefault = settingDefault(node, name, release);
+  const value = written ?? (byDefault == null ? null : toConfSyntax(byDefault));
   if (value === null) return null;
-  const kind = confKind(`${node}_conf`, name);
-  const shown = kind === 'truth' ? String(truthOf(value)) : value;
+  const kind = confValueKind(`${node}_conf`, name);
+  const shown = kind === 'truth' ? String(parseConfBoolean(value)) : value;
   return PLAIN.test(shown) && (kind === undefined || FORMS[kind].test(shown)) ? shown : null;
 }
 
 /** Returns `text` with the lines of these settings taken from `old`. In both, the lines come from cluster.yaml. */
 function withOld(text: string, old: string, names: ReadonlySet<string>): string {
   const isOne = (line: string): boolean => names.has(/^\s*([\w.]+)\s*=/.exec(line)?.[1] ?? '');
-  const [above = '', below = ''] = text.split(`\n${FROM_CLUSTER_YAML}\n`);
+  const [above = '', below = ''] = text.split(`\n${USER_LINES_HEADING}\n`);
   const lines = [...below.split('\n').filter(line => line !== '' && !isOne(line)), ...old.split('\n').filter(isOne)];
-  return lines.length === 0 ? above : [above, FROM_CLUSTER_YAML, ...lines, ''].join('\n');
+  return lines.length === 0 ? above : [above, USER_LINES_HEADING, ...lines, ''].join('\n');
 }

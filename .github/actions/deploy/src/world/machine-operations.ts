@@ -1,12 +1,19 @@
 import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { TOOL_DATA } from '#compiler/contract/tool-data.ts';
-import { withFe } from './change-world.ts';
+import { TOOL_DATA_FOLDERS } from '#compiler/contract/tool-data.ts';
+import { updateFeData } from './change-world.ts';
 import type { DataMove } from './data-moves.ts';
-import { EMPTY_FE } from './fresh-world.ts';
-import type { Gate } from './gates.ts';
+import { EMPTY_FE_DATA } from './fresh-world.ts';
+import type { SafetyGate } from './gates.ts';
 import { memoize } from './memoize.ts';
-import { containersOf, leftBehind, servicesOf } from './place.ts';
-import { type BeData, type Container, type DataCopy, type HostWorld, nodeKey, type Switches } from './world.ts';
+import { allServicesOf, nodeServicesOf, undeclaredStorageFolders } from './place.ts';
+import {
+  type BeData,
+  type Container,
+  type DataCopy,
+  nodeKey,
+  type ObservedMachine,
+  type UpgradeSwitches,
+} from './world.ts';
 
 /** One kind of operation on a machine. `Fields` are its properties besides `kind` and `host`. */
 interface MachineOperationKind<Fields> {
@@ -15,13 +22,17 @@ interface MachineOperationKind<Fields> {
    */
   readonly text: string;
   /** Returns the machine after the operation. */
-  readonly after: (machine: HostWorld, operation: Fields & OnHost, desired: ClusterJson) => HostWorld;
+  readonly after: (machine: ObservedMachine, operation: Fields & OnHost, desired: ClusterJson) => ObservedMachine;
   /** Returns the intermediate states in which a broken connection can leave the machine. */
-  readonly between?: (machine: HostWorld, operation: Fields & OnHost, desired: ClusterJson) => readonly HostWorld[];
+  readonly between?: (
+    machine: ObservedMachine,
+    operation: Fields & OnHost,
+    desired: ClusterJson,
+  ) => readonly ObservedMachine[];
   /** The operation stops its service (copyMetadata: the FE), even if only for a moment. */
   readonly stops?: true;
   /** Returns the gate that must hold right before the operation, in whichever step it occurs. */
-  readonly gate?: (operation: Fields & OnHost) => Gate;
+  readonly gate?: (operation: Fields & OnHost) => SafetyGate;
   /** Absent if the operation may be repeated, because it checks the machine before it acts. */
   readonly repeatable?: false;
 }
@@ -78,27 +89,33 @@ export const machineOperations = {
     stops: true,
     after: (machine, operation, desired) => {
       const { host, service: name, digest } = operation;
-      const service = containersOf(hostOf(desired, host)).find(one => one.name === name);
+      const service = allServicesOf(hostOf(desired, host)).find(one => one.name === name);
       const moved = withFiles(machine, operation, desired);
       if (service === undefined) return moved;
       const mounts =
         'data' in service
-          ? { [TOOL_DATA[service.kind]]: service.data }
+          ? { [TOOL_DATA_FOLDERS[service.kind]]: service.data }
           : Object.fromEntries(service.folders.map(folder => [folder.container, folder.host]));
       const { image } = service;
       return withNewContainer(moved, { service: name, digest, image, mounts, ...STARTED });
     },
     between: (machine, operation, desired) => {
       const { host, service: name, graceful } = operation;
-      const service = servicesOf(hostOf(desired, host)).find(one => one.name === name);
+      const service = nodeServicesOf(hostOf(desired, host)).find(one => one.name === name);
       const old = machine.containers.find(one => one.service === name);
       // If the service gives up a disk, its container stops first. Then the files move into place. The old container
       // still exists at that moment, or Compose has just removed it to create the new one.
-      const leavesDisk = service !== undefined && old !== undefined && leftBehind(service, old).length > 0;
-      const before = leavesDisk ? [stopped(machine, name)] : [];
+      const leavesDisk =
+        service !== undefined && old !== undefined && undeclaredStorageFolders(service, old).length > 0;
+      const before = leavesDisk ? [withStoppedContainer(machine, name)] : [];
       const moved = withFiles(before[0] ?? machine, operation, desired);
       // A graceful exit comes last, because the FE serves until everything else is in place.
-      return [...before, moved, ...(graceful ? [stopped(moved, name)] : []), withoutContainer(moved, name)];
+      return [
+        ...before,
+        moved,
+        ...(graceful ? [withStoppedContainer(moved, name)] : []),
+        withoutContainer(moved, name),
+      ];
     },
   }),
   /** Move files into place whose change needs no restart: these paths, or all if there are none. */
@@ -112,11 +129,11 @@ export const machineOperations = {
   /** Save the list of FEs in the machine's state/, where a starting node looks for the cluster. */
   writeState: kind<{ readonly peers: readonly string[] }>({
     text: 'saving the list of FEs',
-    after: (machine, { peers }) => withFe(machine, fe => ({ ...fe, state: { ...fe.state, peers: [...peers] } })),
+    after: (machine, { peers }) => updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, peers: [...peers] } })),
   }),
   /** Save the cluster's settings on an FE's machine before a release change overrides them; null forgets them. */
   writeSwitches: kind<{
-    readonly switches: Switches | null;
+    readonly switches: UpgradeSwitches | null;
     /** UnhealthyTabletNum before the release change; null if it is unknown. */
     readonly unhealthy: number | null;
     /** The FE must start with the setting that lets it read the journal of a newer leader. */
@@ -124,7 +141,7 @@ export const machineOperations = {
   }>({
     text: 'saving the tablet balancing settings',
     after: (machine, { switches, unhealthy, reads_newer }) =>
-      withFe(machine, fe => {
+      updateFeData(machine, fe => {
         const { unhealthy: _, reads_newer: __, ...state } = fe.state;
         const more = { ...(unhealthy !== null && { unhealthy }), ...(reads_newer && { reads_newer }) };
         return { ...fe, state: { ...state, switches, ...more } };
@@ -150,14 +167,14 @@ export const machineOperations = {
   copyMetadata: kind<{ readonly release: string; readonly expects: string } & Stops>({
     text: 'copying the metadata',
     stops: true,
-    after: machine => stopped(machine, 'starrocks-fe'),
+    after: machine => withStoppedContainer(machine, 'starrocks-fe'),
   }),
   /** Move unusable metadata to a dated folder beside it. The container must be stopped. */
   asideMetadata: kind<{ readonly reason: string }>({
     text: 'moving the metadata aside',
     after: machine =>
-      withFe(machine, ({ state }) => ({
-        ...EMPTY_FE,
+      updateFeData(machine, ({ state }) => ({
+        ...EMPTY_FE_DATA,
         state: { ...state, joining: false, founding: false, refused: false },
       })),
   }),
@@ -165,7 +182,7 @@ export const machineOperations = {
   stop: kind<OnContainer & Stops>({
     text: 'stopping',
     stops: true,
-    after: (machine, { service }) => stopped(machine, service),
+    after: (machine, { service }) => withStoppedContainer(machine, service),
   }),
   /** Take over a container that a person started, without a restart. The service's files move into place. */
   adopt: kind<
@@ -232,7 +249,7 @@ export const machineOperations = {
     text: 'restarting',
     stops: true,
     after: (machine, { service }) => withOlderCopies(restarted(machine, service)),
-    between: (machine, { service }) => [stopped(machine, service)],
+    between: (machine, { service }) => [withStoppedContainer(machine, service)],
   }),
   /** Remove the stopped container. Its folders stay. The host refuses while the container runs. */
   removeContainer: kind<OnContainer>({
@@ -247,7 +264,7 @@ export const machineOperations = {
     text: 'retiring the data folders of',
     after: (machine, { service }) => {
       if (service === 'starrocks-fe') {
-        return withFe(machine, fe => ({ ...fe, state: { ...fe.state, member: null } }));
+        return updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, member: null } }));
       }
       const data = machine.be[service];
       return data === undefined ? machine : withBe(machine, service, { ...data, member: null });
@@ -285,8 +302,8 @@ export const machineOperations = {
   moveData: kind<OnService & { readonly expects: string | null; readonly folders: readonly DataMove[] } & Stops>({
     text: 'moving the data of',
     stops: true,
-    after: (machine, { service, folders }) => withCopies(stopped(machine, service), folders, 'whole'),
-    between: (machine, { service, folders }) => [withCopies(stopped(machine, service), folders, 'begun')],
+    after: (machine, { service, folders }) => withCopies(withStoppedContainer(machine, service), folders, 'whole'),
+    between: (machine, { service, folders }) => [withCopies(withStoppedContainer(machine, service), folders, 'begun')],
   }),
   /** Rename the old data folders in place. The node must already work with the copies. */
   leaveData: kind<OnService & { readonly copies: readonly Pick<DataCopy, 'path' | 'aside'>[] }>({
@@ -347,23 +364,32 @@ function hostOf(desired: ClusterJson, address: string): CompiledHost {
 
 const sums = (files: CompiledHost['files']) => Object.fromEntries(files.map(file => [file.path, file.sha256]));
 
-function withFiles(machine: HostWorld, { host, service }: OnHost & OnService, desired: ClusterJson): HostWorld {
+function withFiles(
+  machine: ObservedMachine,
+  { host, service }: OnHost & OnService,
+  desired: ClusterJson,
+): ObservedMachine {
   const moved = hostOf(desired, host).files.filter(file => file.service === null || file.service === service);
   return { ...machine, files: { ...machine.files, ...sums(moved) } };
 }
 
-function withPaths(machine: HostWorld, { host }: OnHost, desired: ClusterJson, paths: readonly string[]): HostWorld {
+function withPaths(
+  machine: ObservedMachine,
+  { host }: OnHost,
+  desired: ClusterJson,
+  paths: readonly string[],
+): ObservedMachine {
   const moved = hostOf(desired, host).files.filter(({ path }) => paths.includes(path));
   return { ...machine, files: { ...machine.files, ...sums(moved) } };
 }
 
 /** Without `tablets`, a copy keeps the tablet count that an earlier operation has saved. */
 function withCopies(
-  machine: HostWorld,
+  machine: ObservedMachine,
   folders: readonly DataMove[],
   state: DataCopy['state'],
   tablets?: number,
-): HostWorld {
+): ObservedMachine {
   const { copies = [] } = machine;
   const made = folders.map(({ from, to: path }): DataCopy => {
     const before = copies.find(one => one.path === path);
@@ -373,32 +399,36 @@ function withCopies(
 }
 
 /** A node that runs again writes new data, which no copy has. */
-const withOlderCopies = (machine: HostWorld): HostWorld =>
+const withOlderCopies = (machine: ObservedMachine): ObservedMachine =>
   machine.copies === undefined
     ? machine
     : { ...machine, copies: machine.copies.map(one => (one.state === 'whole' ? { ...one, state: 'near' } : one)) };
 
-const withBe = (machine: HostWorld, service: ServiceName, data: BeData): HostWorld => ({
+const withBe = (machine: ObservedMachine, service: ServiceName, data: BeData): ObservedMachine => ({
   ...machine,
   be: { ...machine.be, [service]: data },
 });
 
-const withContainer = (machine: HostWorld, service: string, change: Partial<Container>): HostWorld => ({
+const withContainer = (machine: ObservedMachine, service: string, change: Partial<Container>): ObservedMachine => ({
   ...machine,
   containers: machine.containers.map(one => (one.service === service ? { ...one, ...change } : one)),
 });
 
-export const stopped = (machine: HostWorld, service: string) => withContainer(machine, service, { state: 'exited' });
+export const withStoppedContainer = (machine: ObservedMachine, service: string) =>
+  withContainer(machine, service, { state: 'exited' });
 
-const restarted = (machine: HostWorld, service: ServiceName) =>
+const restarted = (machine: ObservedMachine, service: ServiceName) =>
   withContainer(machine, service, { ...STARTED, restarts: 0, changing: [] });
 
-const withoutContainer = (machine: HostWorld, service: string): HostWorld => ({
+const withoutContainer = (machine: ObservedMachine, service: string): ObservedMachine => ({
   ...machine,
   containers: machine.containers.filter(one => one.service !== service),
 });
 
-const withNewContainer = (machine: HostWorld, container: Omit<Container, 'image_id' | 'restarts'>): HostWorld => ({
+const withNewContainer = (
+  machine: ObservedMachine,
+  container: Omit<Container, 'image_id' | 'restarts'>,
+): ObservedMachine => ({
   ...machine,
   containers: [
     ...machine.containers.filter(one => one.service !== container.service),

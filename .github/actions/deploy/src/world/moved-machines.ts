@@ -1,25 +1,29 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { isUnheard, newestHeartbeat } from './heartbeat.ts';
+import { missesHeartbeats, newestHeartbeat } from './heartbeat.ts';
 import { memoize } from './memoize.ts';
-import { backendAt, placesOf, servicesOf } from './place.ts';
-import { renamed } from './renamed.ts';
+import { backendPlacementOf, nodeServicesOf, placementsOf } from './place.ts';
+import { renamedRows } from './renamed.ts';
 import {
   type BeNode,
-  computing,
+  type ClusterNode,
+  type ClusterView,
+  dataFitsCluster,
   type FeNode,
-  fitsCluster,
+  isComputeNode,
   isFrontend,
-  type Node,
-  reachable,
-  type View,
+  isSelectedAndReachable,
 } from './situation.ts';
-import { type BackendRow, type FrontendRow, MAPPED, machineAt, type World } from './world.ts';
+import { type BackendRow, type FrontendRow, IPV4_MAPPED_PREFIX, machineAt, type World } from './world.ts';
 
 /**
  * Returns the address that a machine had when this service last started there, by its env file; null if that is the
  * declared one. A deploy replaces the file when it starts the service at the new address.
  */
-export function formerAddress({ machine, service, host }: Pick<Node, 'machine' | 'service' | 'host'>): string | null {
+export function formerAddress({
+  machine,
+  service,
+  host,
+}: Pick<ClusterNode, 'machine' | 'service' | 'host'>): string | null {
   // StarRocks' metadata recovery gives an FE a name with the address at which it runs (NodeMgr.isFeNodeNameValid).
   if (service.kind === 'fe' && machine?.fe.name?.startsWith(`${host.address}_`) === true) return null;
   const path = `${service.name}.env`;
@@ -29,10 +33,10 @@ export function formerAddress({ machine, service, host }: Pick<Node, 'machine' |
 }
 
 /** Whether the machine that had this address has another one now. */
-export const hasMoved = (hosts: readonly CompiledHost[], world: Pick<World, 'hosts'>, from: string): boolean =>
+export const hasNewAddress = (hosts: readonly CompiledHost[], world: Pick<World, 'hosts'>, from: string): boolean =>
   hosts.some(host => {
     const machine = machineAt(world.hosts, host.address) ?? null;
-    return servicesOf(host).some(service => formerAddress({ machine, service, host }) === from);
+    return nodeServicesOf(host).some(service => formerAddress({ machine, service, host }) === from);
   });
 
 export interface MovedNode {
@@ -42,7 +46,7 @@ export interface MovedNode {
 }
 
 /** Nodes that are registered by another address, which their machine had before. */
-export const movedNodes = memoize((v: View): readonly MovedNode[] => {
+export const movedNodes = memoize((v: ClusterView): readonly MovedNode[] => {
   const { frontends, backends } = v.rows ?? { frontends: [], backends: [] };
   return [...v.frontends, ...v.backends].flatMap((node): MovedNode[] => {
     const from = node.row === null ? formerAddress(node) : null;
@@ -59,9 +63,9 @@ export const movedNodes = memoize((v: View): readonly MovedNode[] => {
  * Whether the leader still gets heartbeats for this row. For a moved node this means that the machine has both
  * addresses, or that another machine has its data too.
  */
-export function isHeard({ rows }: View, row: FrontendRow | BackendRow): boolean {
+export function hasRecentHeartbeat({ rows }: ClusterView, row: FrontendRow | BackendRow): boolean {
   const all = 'edit_log_port' in row ? rows?.frontends : rows?.backends;
-  return row.alive && !isUnheard(row, newestHeartbeat(all ?? []));
+  return row.alive && !missesHeartbeats(row, newestHeartbeat(all ?? []));
 }
 
 export interface MovedBackend {
@@ -71,13 +75,17 @@ export interface MovedBackend {
 }
 
 /** BEs that keep their tablets if StarRocks learns their new address. */
-export const movedBackends = memoize((v: View): readonly MovedBackend[] => {
+export const movedBackends = memoize((v: ClusterView): readonly MovedBackend[] => {
   const found = movedNodes(v).flatMap(({ node, row }) =>
-    !isFrontend(node) && reachable(node) && keepsData(v, node) && !isHeard(v, row) ? [{ node, from: row.host }] : [],
+    !isFrontend(node) && isSelectedAndReachable(node) && hasTabletsToKeep(v, node) && !hasRecentHeartbeat(v, row)
+      ? [{ node, from: row.host }]
+      : [],
   );
   // A run was killed between the two statements that change the address.
   const halfway = v.backends.flatMap(node =>
-    reachable(node) && node.row?.registered?.startsWith(MAPPED) === true ? [{ node, from: node.host.address }] : [],
+    isSelectedAndReachable(node) && node.row?.registered?.startsWith(IPV4_MAPPED_PREFIX) === true
+      ? [{ node, from: node.host.address }]
+      : [],
   );
   return [
     ...halfway,
@@ -86,34 +94,34 @@ export const movedBackends = memoize((v: View): readonly MovedBackend[] => {
 });
 
 /** Returns the BEs that stay at an old address. StarRocks could mistake any of them for the BE that moves. */
-export const staysBehind = (v: View, from: string): readonly BackendRow[] =>
-  at(v, from).filter(row => movedNodes(v).every(one => one.row !== row || !reachable(one.node)));
+export const backendsLeftAtAddress = (v: ClusterView, from: string): readonly BackendRow[] =>
+  at(v, from).filter(row => movedNodes(v).every(one => one.row !== row || !isSelectedAndReachable(one.node)));
 
-const at = ({ rows }: View, host: string): readonly BackendRow[] =>
+const at = ({ rows }: ClusterView, host: string): readonly BackendRow[] =>
   rows?.backends.filter(row => row.host === host && row.computes !== true) ?? [];
 
 /**
  * Returns the rows of dead BEs on unreached machines that may belong to this node. Only for a node that has data of
  * this cluster but no row, and whose files do not show its former address.
  */
-export function mayBeOneOf(v: View, node: BeNode): readonly BackendRow[] {
+export function possibleFormerRows(v: ClusterView, node: BeNode): readonly BackendRow[] {
   const data = node.machine?.be[node.service.name];
-  if (node.row !== null || formerAddress(node) !== null || !keepsData(v, node)) return [];
+  if (node.row !== null || formerAddress(node) !== null || !hasTabletsToKeep(v, node)) return [];
   if (data === undefined || data.storage === 'empty' || data.member === null) return [];
-  const declared = placesOf(v.desired.hosts);
-  const named = new Set<BackendRow | FrontendRow>(renamed(v).map(({ row }) => row));
+  const declared = placementsOf(v.desired.hosts);
+  const named = new Set<BackendRow | FrontendRow>(renamedRows(v).map(({ row }) => row));
   return (v.rows?.backends ?? []).filter(
     row =>
       !named.has(row) &&
       row.computes !== true &&
       row.tablet_num > 0 &&
       row.heartbeat_port === node.service.ports.heartbeat_service_port &&
-      !isHeard(v, row) &&
+      !hasRecentHeartbeat(v, row) &&
       !v.machines.has(row.host) &&
-      backendAt(declared, row) === undefined,
+      backendPlacementOf(declared, row) === undefined,
   );
 }
 
 /** False for compute nodes and on object storage: they have no data to lose, and StarRocks changes no address there. */
-export const keepsData = (v: View, node: BeNode): boolean =>
-  !computing(node) && v.desired.shared_data === undefined && fitsCluster(v, node);
+export const hasTabletsToKeep = (v: ClusterView, node: BeNode): boolean =>
+  !isComputeNode(node) && v.desired.shared_data === undefined && dataFitsCluster(v, node);

@@ -1,27 +1,27 @@
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { afterHeartbeats } from './after-heartbeats.ts';
-import { valuesOf } from './by-sql/settings.ts';
-import { onHost } from './change-world.ts';
-import type { Gate } from './gates.ts';
+import { settingValueKeys } from './by-sql/settings.ts';
+import { updateMachine } from './change-world.ts';
+import type { SafetyGate } from './gates.ts';
 import { type MachineOperation, machineOperationKind } from './machine-operations.ts';
-import { identityOf, type Place } from './place.ts';
+import { nodeIdentity, type Placement } from './place.ts';
 import { withoutEndedProcesses } from './setting-drift.ts';
-import { type GrowingMemory, imagesOf } from './situation.ts';
-import { type BlacklistStatement, type Statement, statementKind } from './sql-operations.ts';
+import { type MutableRunMemory, metadataImagesByFrontend } from './situation.ts';
+import { type BlacklistStatement, type SqlStatement, statementKind } from './sql-operations.ts';
 import { nodeKey, type World } from './world.ts';
 
 /** Everything that a run can do. Two tables have one entry for each kind: machine-operations.ts and sql-operations.ts. */
-export type Operation = MachineOperation | { readonly kind: 'sql'; readonly statement: Statement };
+export type Operation = MachineOperation | { readonly kind: 'sql'; readonly statement: SqlStatement };
 
 /** Statements that name a node, and nothing else. */
 type PlainKind = Exclude<
-  Extract<Statement, { readonly port: number }>['kind'],
+  Extract<SqlStatement, { readonly port: number }>['kind'],
   'moveBackend' | 'setLocation' | BlacklistStatement['kind']
 >;
 
-export const statementOn = (node: Pick<Place, 'host' | 'service'>, kind: PlainKind): Operation => ({
+export const nodeStatement = (node: Pick<Placement, 'host' | 'service'>, kind: PlainKind): Operation => ({
   kind: 'sql',
-  statement: { kind, ...identityOf(node) },
+  statement: { kind, ...nodeIdentity(node) },
 });
 
 /** Returns a phrase such as `starting starrocks-be` or `adding the follower 10.0.0.3`, for "in the middle of …". */
@@ -34,7 +34,7 @@ export function operationText(operation: Operation): string {
 }
 
 /** Returns the gates that must hold right before these operations, in whichever step they occur. */
-export const gatesOf = (operations: readonly Operation[]): readonly Gate[] =>
+export const gatesOfOperations = (operations: readonly Operation[]): readonly SafetyGate[] =>
   operations.flatMap(operation => {
     const gate = operation.kind === 'sql' ? undefined : machineOperationKind(operation).gate?.(operation);
     return gate ?? [];
@@ -47,12 +47,14 @@ export const isRepeatable = (operation: Operation): boolean =>
 type Stopping = Extract<Operation, { readonly graceful?: true }>;
 
 /** Whether the operation stops a service, even if only for a moment. */
-export const stops = (operation: Operation): operation is Stopping =>
+export const stopsService = (operation: Operation): operation is Stopping =>
   operation.kind !== 'sql' && machineOperationKind(operation).stops === true;
 
 /** Returns the service that the operation stops, even if only for a moment; null if it stops none. */
-export const stoppedBy = (operation: Operation): { readonly host: string; readonly service: ServiceName } | null =>
-  stops(operation) ? { service: 'starrocks-fe', ...operation } : null;
+export const serviceStoppedBy = (
+  operation: Operation,
+): { readonly host: string; readonly service: ServiceName } | null =>
+  stopsService(operation) ? { service: 'starrocks-fe', ...operation } : null;
 
 /** Returns the world right after the operation. `afterHeartbeats` adds how the cluster reacts. */
 export function afterOperation(operation: Operation, desired: ClusterJson, world: World): World {
@@ -61,9 +63,9 @@ export function afterOperation(operation: Operation, desired: ClusterJson, world
     return world.cluster.known ? statementKind(statement).after(world, statement, desired) : world;
   }
   const { after } = machineOperationKind(operation);
-  const stopped = stoppedBy(operation);
+  const stopped = serviceStoppedBy(operation);
   const changed = withoutEndedProcesses(
-    onHost(world, operation.host, machine => after(machine, operation, desired)),
+    updateMachine(world, operation.host, machine => after(machine, operation, desired)),
     key => stopped !== null && key === nodeKey(stopped.host, stopped.service),
   );
   if (stopped?.service !== 'starrocks-fe') return changed;
@@ -78,7 +80,7 @@ export function afterOperations(
   operations: readonly Operation[],
   desired: ClusterJson,
   world: World,
-  memory: GrowingMemory,
+  memory: MutableRunMemory,
 ): World {
   let at = world;
   for (const operation of operations) {
@@ -89,14 +91,14 @@ export function afterOperations(
 }
 
 /** The worlds that an operation can leave behind. */
-export interface Outcomes {
+export interface OperationOutcomes {
   /** After the operation, whether or not its answer arrived. */
   readonly done: World;
   /** After an operation whose connection broke; the first is the world before it. */
   readonly cutOff: readonly World[];
 }
 
-export function outcomes(operation: Operation, desired: ClusterJson, world: World): Outcomes {
+export function operationOutcomes(operation: Operation, desired: ClusterJson, world: World): OperationOutcomes {
   const done = afterHeartbeats(desired, afterOperation(operation, desired, world));
   if (operation.kind === 'sql') {
     const { statement } = operation;
@@ -108,7 +110,7 @@ export function outcomes(operation: Operation, desired: ClusterJson, world: Worl
   const worlds = between.map(one =>
     afterHeartbeats(
       desired,
-      onHost(world, operation.host, () => one),
+      updateMachine(world, operation.host, () => one),
     ),
   );
   return { done, cutOff: [world, ...worlds] };
@@ -118,7 +120,7 @@ export function outcomes(operation: Operation, desired: ClusterJson, world: Worl
  * Records in the run's memory the effects of the operation that the world does not show.
  * @param world right before the operation
  */
-export function rememberOperation(memory: GrowingMemory, operation: Operation, world: World): void {
+export function rememberOperation(memory: MutableRunMemory, operation: Operation, world: World): void {
   const { rebooting = [] } = memory;
   // Rows of the model have no older start time to compare with.
   if (operation.kind === 'restart') memory.started[nodeKey(operation.host, operation.service)] = { start_time: null };
@@ -126,7 +128,8 @@ export function rememberOperation(memory: GrowingMemory, operation: Operation, w
   if (operation.kind === 'runCommand') memory.rebooting = [...rebooting, operation.host];
   if (operation.kind !== 'sql') return;
   const { statement } = operation;
-  if (statement.kind === 'createImage') memory.images = { ...memory.images, [statement.when]: imagesOf(world) };
+  if (statement.kind === 'createImage')
+    memory.images = { ...memory.images, [statement.when]: metadataImagesByFrontend(world) };
   if (statement.kind === 'setSettings' && statement.trial)
-    memory.tried = [...(memory.tried ?? []), ...valuesOf(statement)];
+    memory.tried = [...(memory.tried ?? []), ...settingValueKeys(statement)];
 }

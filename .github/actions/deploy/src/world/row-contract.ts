@@ -1,5 +1,5 @@
-import { releaseOf } from '#compiler/releases/order.ts';
-import { placeOf } from './row.ts';
+import { releaseWithoutBuild } from '#compiler/releases/order.ts';
+import { rowEndpoint } from './row.ts';
 import type { BackendRow, FrontendRow, World } from './world.ts';
 
 /** A row of SHOW FRONTENDS or SHOW BACKENDS that a plan adds, changes or drops. */
@@ -11,14 +11,14 @@ export interface RowChange {
   readonly after: string | null;
 }
 
-export interface RowContract {
+export interface ExpectedRowChanges {
   readonly changes: readonly RowChange[];
   /** Number of rows that stay as they were. A restart does not count as a change. */
   readonly unchanged: number;
 }
 
 /** Compares the cluster's rows before a plan with those after all its steps have succeeded. */
-export function rowContract(before: World, after: World): RowContract {
+export function expectedRowChanges(before: World, after: World): ExpectedRowChanges {
   const [was, is] = [rowsOf(before), rowsOf(after)];
   const changes = [...new Set([...was.keys(), ...is.keys()])]
     .map((row): RowChange => ({ row, before: was.get(row) ?? null, after: is.get(row) ?? null }))
@@ -30,21 +30,21 @@ const rowsOf = ({ cluster }: World): ReadonlyMap<string, string> =>
   new Map(
     cluster.known
       ? [
-          ...cluster.value.frontends.map(row => [`FE ${placeOf(row)}`, frontend(row)] as const),
-          ...cluster.value.backends.map(row => [`BE ${placeOf(row)}`, backend(row)] as const),
+          ...cluster.value.frontends.map(row => [`FE ${rowEndpoint(row)}`, describeFrontendRow(row)] as const),
+          ...cluster.value.backends.map(row => [`BE ${rowEndpoint(row)}`, describeBackendRow(row)] as const),
         ]
       : [],
   );
 
 /** A leader counts as a follower, because an election can happen at any time. */
-const frontend = ({ role, version }: FrontendRow): string =>
+const describeFrontendRow = ({ role, version }: FrontendRow): string =>
   listed([role === 'OBSERVER' ? 'observer' : 'follower', release(version)]);
 
-const backend = ({ version, location, system_decommissioned }: BackendRow): string =>
+const describeBackendRow = ({ version, location, system_decommissioned }: BackendRow): string =>
   listed(['backend', release(version), location, system_decommissioned ? 'drained' : null]);
 
 /** A row's version also has the commit of the build, which the plan does not know. */
-const release = (version: string | null): string | null => (version === null ? null : releaseOf(version));
+const release = (version: string | null): string | null => (version === null ? null : releaseWithoutBuild(version));
 
 const listed = (parts: readonly (string | null)[]): string =>
   parts.filter(part => part !== null && part !== '').join(', ');

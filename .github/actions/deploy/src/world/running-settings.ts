@@ -1,11 +1,11 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { FROM_CLUSTER_YAML } from '#compiler/emit/conf.ts';
-import { isMutable, liveDefault, SELF_ADJUSTED } from '#compiler/releases/live-settings.ts';
-import { unlessSecret } from '#compiler/rules/secret-conf.ts';
-import { asWritten, confValues, isShownAs } from './conf-values.ts';
-import { confPath, isForAllFrontends, liveValue, type Texts } from './live-changes.ts';
-import { current, lookAt, type Node, releasesShown } from './situation.ts';
-import { type Known, known, type SettingDrift, SWITCHES, type World } from './world.ts';
+import { USER_LINES_HEADING } from '#compiler/emit/conf.ts';
+import { isMutableSetting, SELF_ADJUSTED_SETTINGS, settingDefault } from '#compiler/releases/live-settings.ts';
+import { hideIfSecret } from '#compiler/rules/secret-conf.ts';
+import { matchesShownValue, parseCompiledConf, toConfSyntax } from './conf-values.ts';
+import { confPath, liveSettingValue, type MachineFileReader, sharedByAllFrontends } from './live-changes.ts';
+import { type ClusterNode, isUpToDate, observedReleases, readOnlyView } from './situation.ts';
+import { type Known, known, type SettingDrift, UPGRADE_SWITCHES, type World } from './world.ts';
 
 /** A setting that a node takes while it runs, as the node shows it. */
 export interface RunningSetting {
@@ -21,31 +21,31 @@ export interface RunningSetting {
 export type RunningSettings = Readonly<Record<string, Known<readonly RunningSetting[]>>>;
 
 interface ConfTexts {
-  readonly wanted: Texts;
-  readonly now: Texts;
+  readonly wanted: MachineFileReader;
+  readonly now: MachineFileReader;
 }
 
-const confOf = ({ host, service }: Node, texts: Texts): string =>
+const confOf = ({ host, service }: ClusterNode, texts: MachineFileReader): string =>
   texts(host.address, confPath(host, service.name)) ?? '';
 
 /** Returns the names in the conf files of all BEs. */
 export const declaredBeSettings = (desired: ClusterJson, world: World, { wanted }: ConfTexts): string[] => {
-  const texts = new Set(lookAt(desired, world).backends.map(node => confOf(node, wanted)));
-  return [...new Set([...texts].flatMap(text => [...confValues(text, {}).keys()]))];
+  const texts = new Set(readOnlyView(desired, world).backends.map(node => confOf(node, wanted)));
+  return [...new Set([...texts].flatMap(text => [...parseCompiledConf(text, {}).keys()]))];
 };
 
 /** Compares the values of the running nodes with their declared conf files. */
-export function settingDrift(
+export function findSettingDrift(
   desired: ClusterJson,
   world: World,
   texts: ConfTexts,
   running: RunningSettings,
 ): NonNullable<World['setting_drift']> {
-  const v = lookAt(desired, world);
-  const isForAll = isForAllFrontends(desired, texts.wanted);
+  const v = readOnlyView(desired, world);
+  const isForAll = sharedByAllFrontends(desired, texts.wanted);
   // While the release changes, a deploy overrides these settings on purpose.
   const isHeld = v.frontends.some(({ machine }) => machine?.fe.state.switches != null || machine?.fe.state.reads_newer);
-  const held: readonly string[] = isHeld ? SWITCHES : [];
+  const held: readonly string[] = isHeld ? UPGRADE_SWITCHES : [];
   const found = [...v.frontends, ...v.backends].flatMap((node): [string, Known<readonly SettingDrift[]>][] => {
     const shown = running[node.key];
     if (shown === undefined || node.container === null) return [];
@@ -61,31 +61,37 @@ export function settingDrift(
   return Object.fromEntries(found);
 }
 
-function comparer(desired: ClusterJson, node: Node, texts: ConfTexts): (setting: RunningSetting) => SettingDrift[] {
+function comparer(
+  desired: ClusterJson,
+  node: ClusterNode,
+  texts: ConfTexts,
+): (setting: RunningSetting) => SettingDrift[] {
   const { kind } = node.service;
-  const release = releasesShown(node).told ?? desired.version;
+  const release = observedReleases(node).told ?? desired.version;
   const env = { DEFAULT_REPLICATION_NUM: String(desired.default_replication_num) };
   const text = confOf(node, texts.wanted);
-  const [wanted, there] = [confValues(text, env), confValues(confOf(node, texts.now), env)];
-  const ofClusterYaml = confValues(text.split(FROM_CLUSTER_YAML)[1] ?? '', {});
+  const [wanted, there] = [parseCompiledConf(text, env), parseCompiledConf(confOf(node, texts.now), env)];
+  const ofClusterYaml = parseCompiledConf(text.split(USER_LINES_HEADING)[1] ?? '', {});
   return ({ name, aliases, value, byDefault: shownDefault }) => {
     const lineIn = (conf: ReadonlyMap<string, string>) =>
       [name, ...aliases].map(one => conf.get(one)).find(line => line !== undefined && line !== '');
     const [line, old] = [lineIn(wanted), lineIn(there)];
     // The next deploy changes this line, and its plan says so.
-    if (!current(node) && line !== old) return [];
-    const byDefault = shownDefault ?? (isMutable(kind, name, release) ? liveDefault(kind, name, release) : null);
-    const expected = line ?? (SELF_ADJUSTED[kind].has(name) ? null : byDefault);
+    if (!isUpToDate(node) && line !== old) return [];
+    const byDefault =
+      shownDefault ?? (isMutableSetting(kind, name, release) ? settingDefault(kind, name, release) : null);
+    const expected = line ?? (SELF_ADJUSTED_SETTINGS[kind].has(name) ? null : byDefault);
     // The node fills in variables, and some releases show asterisks for a secret.
-    if (expected === null || expected.includes('${') || /^\*+$/.test(value) || isShownAs(value, expected)) return [];
+    if (expected === null || expected.includes('${') || /^\*+$/.test(value) || matchesShownValue(value, expected))
+      return [];
     // A line of the compiler itself waits for the next restart: an adopted or older container has not read it.
-    if (lineIn(ofClusterYaml) === undefined && byDefault !== null && isShownAs(value, byDefault)) return [];
-    const live = line === undefined ? null : liveValue(kind, name, line, release);
+    if (lineIn(ofClusterYaml) === undefined && byDefault !== null && matchesShownValue(value, byDefault)) return [];
+    const live = line === undefined ? null : liveSettingValue(kind, name, line, release);
     return [
       {
         name,
-        running: unlessSecret(name, asWritten(value)),
-        expected: unlessSecret(name, asWritten(expected)),
+        running: hideIfSecret(name, toConfSyntax(value)),
+        expected: hideIfSecret(name, toConfSyntax(expected)),
         declared: line !== undefined,
         ...(live !== null && { live }),
       },

@@ -1,6 +1,6 @@
-import { plural, someNames } from '#compiler/diagnostics/counted.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/counted.ts';
 import { groupBy } from '../group-by.ts';
-import type { Node, View } from './situation.ts';
+import type { ClusterNode, ClusterView } from './situation.ts';
 import { containerAt, known, type SettingDrift, type World } from './world.ts';
 
 export function driftOf({ setting_drift }: World, key: string): readonly SettingDrift[] {
@@ -24,14 +24,14 @@ export function withoutEndedProcesses(world: World, hasEnded: (key: string) => b
 }
 
 /** Whether the node's container has stopped or restarted between two observations of its machine. */
-export function hasEndedBetween(before: World['hosts'], after: World['hosts'], key: string): boolean {
+export function hasProcessEndedBetween(before: World['hosts'], after: World['hosts'], key: string): boolean {
   const [was, is] = [containerAt(before, key), containerAt(after, key)];
   return is?.state !== 'running' || is.started_at !== was?.started_at;
 }
 
 /** One running value that some FEs, or some BEs, have in common. */
-export interface SharedDrift extends SettingDrift {
-  readonly nodes: readonly Node[];
+export interface DriftGroup extends SettingDrift {
+  readonly nodes: readonly ClusterNode[];
   /** `the FE on 10.0.0.1`, `30 BEs (10.0.0.1, 10.0.0.2, 10.0.0.3 and 27 more)` */
   readonly where: string;
   /** One sentence with the line of cluster.yaml that would keep the value. */
@@ -39,7 +39,7 @@ export interface SharedDrift extends SettingDrift {
 }
 
 /** Returns each running value once, with all nodes that have it. */
-export function sharedDrift(v: View, counts: (drift: SettingDrift, node: Node) => boolean): SharedDrift[] {
+export function groupDrift(v: ClusterView, counts: (drift: SettingDrift, node: ClusterNode) => boolean): DriftGroup[] {
   const all = [...v.frontends, ...v.backends].flatMap(node =>
     driftOf(v.world, node.key).flatMap(drift => (counts(drift, node) ? [{ node, drift }] : [])),
   );
@@ -49,13 +49,13 @@ export function sharedDrift(v: View, counts: (drift: SettingDrift, node: Node) =
     const nodes = group.map(one => one.node);
     const line = `${drift.name}: ${/^[\w.%/-]+$/.test(drift.running) ? drift.running : JSON.stringify(drift.running)}`;
     const toKeep = `To keep it, write \`${line}\` under \`${node.service.kind}_conf\` in cluster.yaml.`;
-    return { ...drift, nodes, where: whereText(nodes), toKeep };
+    return { ...drift, nodes, where: describeNodes(nodes), toKeep };
   });
 }
 
 /** @param nodes all FEs, or all BEs */
-export function whereText(nodes: readonly Node[]): string {
+export function describeNodes(nodes: readonly ClusterNode[]): string {
   const kind = nodes[0]?.service.kind.toUpperCase() ?? '';
-  const hosts = someNames([...new Set(nodes.map(({ host }) => host.address))], 3);
+  const hosts = abbreviateList([...new Set(nodes.map(({ host }) => host.address))], 3);
   return nodes.length === 1 ? `the ${kind} on ${hosts}` : `${plural(nodes.length, kind)} (${hosts})`;
 }

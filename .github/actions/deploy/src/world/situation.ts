@@ -1,17 +1,26 @@
 import type { BeService, ClusterJson, CompiledHost, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { releaseOf, releaseOfImage } from '#compiler/releases/order.ts';
+import { releaseOfImage, releaseWithoutBuild } from '#compiler/releases/order.ts';
 import { groupBy } from '../group-by.ts';
 import type { Intent } from '../verbs.ts';
-import { blacklistedIds, blacklistings } from './blacklists.ts';
-import { heardSince, isUnheard, newestHeartbeat } from './heartbeat.ts';
+import { blacklistedIds, blacklistingsOf } from './blacklists.ts';
+import { hasHeartbeatSince, missesHeartbeats, newestHeartbeat } from './heartbeat.ts';
 import { memoize } from './memoize.ts';
-import { backendAt, computes, type Place, placesOf } from './place.ts';
+import { backendPlacementOf, isComputeService, type Placement, placementsOf } from './place.ts';
 import { isVoter } from './row.ts';
-import type { BackendRow, ClusterRows, Container, FeData, FrontendRow, HostWorld, Machines, World } from './world.ts';
-import { doesAnswer, machinesOf, nodeKey } from './world.ts';
+import type {
+  BackendRow,
+  ClusterRows,
+  Container,
+  FeData,
+  FrontendRow,
+  MachinesByAddress,
+  ObservedMachine,
+  World,
+} from './world.ts';
+import { nodeAnswers, nodeKey, reachedMachines } from './world.ts';
 
 /** The task of a run, and the part of the cluster that the person has selected for it. */
-export interface Request {
+export interface RunRequest {
   /** Addresses this run may change, or null for all. */
   readonly hosts: ReadonlySet<string> | null;
   /** The only service that the run may change on these hosts, or null for all. */
@@ -22,15 +31,15 @@ export interface Request {
 }
 
 /** The request of a deploy: everything, on all machines. */
-export const convergeAll: Request = { hosts: null, service: null, intent: 'converge' };
+export const FULL_DEPLOY: RunRequest = { hosts: null, service: null, intent: 'converge' };
 
-export const choosesHost = ({ hosts }: Request, address: string): boolean => hosts === null || hosts.has(address);
+export const selectsHost = ({ hosts }: RunRequest, address: string): boolean => hosts === null || hosts.has(address);
 
-export const choosesService = ({ service }: Request, name: ServiceName | null): boolean =>
+export const selectsService = ({ service }: RunRequest, name: ServiceName | null): boolean =>
   service === null || service === name;
 
 /** The facts that a run remembers about its own steps, because the rows look the same during a whole restart. */
-export interface Memory {
+export interface RunMemory {
   /** By node key: the start time in the node's row right before this run started the node. */
   readonly started: Readonly<Record<string, { readonly start_time: string | null }>>;
   /** UnhealthyTabletNum before this run's first step. */
@@ -38,7 +47,7 @@ export interface Memory {
   /** Ids of the BEs that were dead or blacklisted before this run's first step. */
   readonly dead_before?: ReadonlySet<string>;
   /** The FEs' newest metadata images at the moments when this run asked for a new one; absent if it has not asked. */
-  readonly images?: Readonly<Partial<Record<ImageTime, Images>>>;
+  readonly images?: Readonly<Partial<Record<MetadataImagePhase, Images>>>;
   /** Reasons of waits that timed out, and keys of tools that failed: the run goes on without them. */
   readonly spared?: readonly string[];
   /** Machines on which this run has run the `before` command; absent until the run has saved which ones it reboots. */
@@ -48,16 +57,16 @@ export interface Memory {
 }
 
 /** The memory of a run in progress, which updates it. */
-export interface GrowingMemory extends Memory {
+export interface MutableRunMemory extends RunMemory {
   readonly started: Record<string, { readonly start_time: string | null }>;
-  images?: NonNullable<Memory['images']>;
+  images?: NonNullable<RunMemory['images']>;
   spared?: readonly string[];
   rebooting?: readonly string[];
   tried?: readonly string[];
 }
 
 /** The memory of a run that begins in this world. */
-export function firstMemory(world: World): GrowingMemory {
+export function initialRunMemory(world: World): MutableRunMemory {
   const rows = world.cluster.known ? world.cluster.value : null;
   const listed = blacklistedIds(world);
   const dead =
@@ -76,7 +85,7 @@ const lacksDisk = ({ hosts }: World): boolean =>
   );
 
 /** `before`: before any node changes its release. `after`: after all FEs have gone back to an older release. */
-export type ImageTime = 'before' | 'after';
+export type MetadataImagePhase = 'before' | 'after';
 
 /** The journal ids of the newest metadata images, by address of the FE. */
 type Images = Readonly<Record<string, readonly number[]>>;
@@ -85,36 +94,36 @@ type Images = Readonly<Record<string, readonly number[]>>;
  * Journal ids of the newest images of the metadata, -1 where there is none. An FE of a cluster on object storage has a
  * second one, about that storage.
  */
-export const newestImages = ({ image, shared_data, storage_image }: FeData): readonly number[] => [
+export const newestMetadataImages = ({ image, shared_data, storage_image }: FeData): readonly number[] => [
   image ?? -1,
   ...(shared_data ? [storage_image ?? -1] : []),
 ];
 
 /** Covers only the FEs that answer, because the leader sends a new image to no other. */
-export const imagesOf = (world: World): Images =>
+export const metadataImagesByFrontend = (world: World): Images =>
   Object.fromEntries(
     Object.entries(world.hosts).flatMap(([address, machine]) => {
-      const hears = doesAnswer(world.answers, nodeKey(address, 'starrocks-fe'));
-      return hears && machine.known ? [[address, newestImages(machine.value.fe)]] : [];
+      const hears = nodeAnswers(world.answers, nodeKey(address, 'starrocks-fe'));
+      return hears && machine.known ? [[address, newestMetadataImages(machine.value.fe)]] : [];
     }),
   );
 
-export interface Situation {
+export interface PlannerInput {
   readonly desired: ClusterJson;
   readonly world: World;
-  readonly request: Request;
-  readonly memory: Memory;
+  readonly request: RunRequest;
+  readonly memory: RunMemory;
 }
 
 /** One declared FE or BE, with all that is known of it. */
-export interface Node {
+export interface ClusterNode {
   readonly key: string;
   readonly host: CompiledHost;
   readonly service: FeService | BeService;
   /** null: the machine did not answer or is in maintenance. */
-  readonly machine: HostWorld | null;
+  readonly machine: ObservedMachine | null;
   /** The machine on which the leader runs; null where it is unknown. */
-  readonly leader: HostWorld | null;
+  readonly leader: ObservedMachine | null;
   readonly container: Container | null;
   readonly row: FrontendRow | BackendRow | null;
   /** Whether the node answers a direct request; null if that is unknown. */
@@ -124,19 +133,19 @@ export interface Node {
   readonly selected: boolean;
 }
 
-export interface FeNode extends Node {
+export interface FeNode extends ClusterNode {
   readonly service: FeService;
   readonly row: FrontendRow | null;
 }
 
-export interface BeNode extends Node {
+export interface BeNode extends ClusterNode {
   readonly service: BeService;
   readonly row: BackendRow | null;
 }
 
 /** The planner's input, with each node joined to its machine, container and row. Every rule reads this. */
-export interface View extends Situation {
-  readonly machines: Machines;
+export interface ClusterView extends PlannerInput {
+  readonly machines: MachinesByAddress;
   readonly rows: ClusterRows | null;
   readonly frontends: readonly FeNode[];
   readonly backends: readonly BeNode[];
@@ -146,31 +155,31 @@ export interface View extends Situation {
 }
 
 /** Returns the view of the whole cluster for a reader that has changed nothing. */
-export const lookAt = (desired: ClusterJson, world: World): View =>
-  view({ desired, world, request: convergeAll, memory: UNTOUCHED });
+export const readOnlyView = (desired: ClusterJson, world: World): ClusterView =>
+  buildView({ desired, world, request: FULL_DEPLOY, memory: EMPTY_RUN_MEMORY });
 
-export const UNTOUCHED: Memory = { started: {}, unhealthy_before: null };
+export const EMPTY_RUN_MEMORY: RunMemory = { started: {}, unhealthy_before: null };
 
 /** Returns the declared FEs and the leaving ones, which may still vote. */
-export const members = (v: View): readonly FeNode[] => [...v.frontends, ...v.leavingFrontends];
+export const allFrontends = (v: ClusterView): readonly FeNode[] => [...v.frontends, ...v.leavingFrontends];
 
 /** Returns the declared BEs and the leaving ones, which may still hold replicas. */
-export const holders = (v: View): readonly BeNode[] => [...v.backends, ...v.leavingBackends];
+export const allBackends = (v: ClusterView): readonly BeNode[] => [...v.backends, ...v.leavingBackends];
 
 export const isFrontend = (node: FeNode | BeNode): node is FeNode => node.service.kind === 'fe';
 
 /** A declared host, and the observation of its machine. */
-export interface Reached {
+export interface ReachedMachine {
   readonly host: CompiledHost;
-  readonly machine: HostWorld;
+  readonly machine: ObservedMachine;
 }
 
 /** Machines that answered and that this run may change. */
-export function chosenMachines({ desired, machines, request }: View): Reached[] {
-  const found: Reached[] = [];
+export function selectedMachines({ desired, machines, request }: ClusterView): ReachedMachine[] {
+  const found: ReachedMachine[] = [];
   for (const host of desired.hosts) {
     const machine = machines.get(host.address);
-    if (machine !== undefined && !host.maintenance && choosesHost(request, host.address)) found.push({ host, machine });
+    if (machine !== undefined && !host.maintenance && selectsHost(request, host.address)) found.push({ host, machine });
   }
   return found;
 }
@@ -179,16 +188,16 @@ const NO_ROWS = { frontends: [], backends: [] };
 const frontendRows = memoize((rows: ClusterRows['frontends']) => groupBy(rows, row => row.host));
 const backendRows = memoize((rows: ClusterRows['backends']) => groupBy(rows, row => row.host));
 
-export function view(situation: Situation): View {
+export function buildView(situation: PlannerInput): ClusterView {
   const { desired, world, request } = situation;
   const rows = world.cluster.known ? world.cluster.value : null;
   const { frontends, backends } = rows ?? NO_ROWS;
-  const machines = machinesOf(world.hosts);
+  const machines = reachedMachines(world.hosts);
   const [feRows, beRows] = [frontendRows(frontends), backendRows(backends)];
   const [feNewest, beNewest] = [newestHeartbeat(frontends), newestHeartbeat(backends)];
   const leader = machines.get(rows?.leader ?? '') ?? null;
-  const node = <S extends Node['service'], R extends FrontendRow | BackendRow>(
-    { host, service, key }: Place<S>,
+  const node = <S extends ClusterNode['service'], R extends FrontendRow | BackendRow>(
+    { host, service, key }: Placement<S>,
     row: R | null,
     newest: string | null,
   ) => {
@@ -202,24 +211,24 @@ export function view(situation: Situation): View {
       machine,
       leader,
       row,
-      unheard: row !== null && isUnheard(row, newest),
+      unheard: row !== null && missesHeartbeats(row, newest),
       container: machine?.containers.find(container => container.service === name) ?? null,
       answers: answers?.known === true ? answers.value : null,
-      selected: !host.maintenance && choosesHost(request, host.address) && choosesService(request, name),
+      selected: !host.maintenance && selectsHost(request, host.address) && selectsService(request, name),
     };
   };
-  const frontend = (place: Place<FeService>): FeNode => {
+  const frontend = (place: Placement<FeService>): FeNode => {
     const port = place.service.ports.edit_log_port;
     const row = feRows.get(place.host.address)?.find(one => one.edit_log_port === port) ?? null;
     return node(place, row, feNewest);
   };
-  const backend = (place: Place<BeService>): BeNode => {
+  const backend = (place: Placement<BeService>): BeNode => {
     const port = place.service.ports.heartbeat_service_port;
     const row = beRows.get(place.host.address)?.find(one => one.heartbeat_port === port) ?? null;
     return node(place, row, beNewest);
   };
-  const declared = placesOf(desired.hosts);
-  const leaving = placesOf(world.leaving);
+  const declared = placementsOf(desired.hosts);
+  const leaving = placementsOf(world.leaving);
   return {
     ...situation,
     machines,
@@ -235,7 +244,7 @@ export function view(situation: Situation): View {
  * Returns UnhealthyTabletNum from before this run's first step; null if unknown. Returns 0 once a BE is back that was
  * dead or blacklisted then: it lacks replicas until they are copied, and the other BEs are needed meanwhile.
  */
-export function unhealthyAtStart({ memory, rows, world }: View): number | null {
+export function unhealthyTabletsAtRunStart({ memory, rows, world }: ClusterView): number | null {
   const listed = blacklistedIds(world);
   const isBack =
     rows?.backends.some(({ id, alive }) => alive && !listed.has(id) && memory.dead_before?.has(id)) ?? false;
@@ -247,89 +256,96 @@ export function unhealthyAtStart({ memory, rows, world }: View): number | null {
  * the number that its first run saved: otherwise a later run would accept the unhealthy tablets that a killed run has
  * left.
  */
-export const unhealthyBefore = memoize(
-  (v: View): number =>
+export const unhealthyTabletBaseline = memoize(
+  (v: ClusterView): number =>
     v.frontends.find(node => node.machine?.fe.state.unhealthy !== undefined)?.machine?.fe.state.unhealthy ??
-    unhealthyAtStart(v) ??
+    unhealthyTabletsAtRunStart(v) ??
     0,
 );
 
 /** Rows of BEs that neither cluster.yaml nor its history in git names. */
-export const strangeBackends = memoize(({ rows, desired, world }: View): readonly BackendRow[] => {
-  const places = [placesOf(desired.hosts), placesOf(world.leaving)];
-  return rows?.backends.filter(row => places.every(those => backendAt(those, row) === undefined)) ?? [];
+export const undeclaredBackendRows = memoize(({ rows, desired, world }: ClusterView): readonly BackendRow[] => {
+  const places = [placementsOf(desired.hosts), placementsOf(world.leaving)];
+  return rows?.backends.filter(row => places.every(those => backendPlacementOf(those, row) === undefined)) ?? [];
 });
 
 /** Returns the declared BEs that are not up. The result is cached, so the view's memory must not change afterwards. */
-export const ailingBackends = memoize((v: View): readonly BeNode[] => v.backends.filter(node => !up(node, v.memory)));
+export const unhealthyBackends = memoize((v: ClusterView): readonly BeNode[] =>
+  v.backends.filter(node => !isNodeUp(node, v.memory)),
+);
 
 /** BEs and compute nodes that some FE does not use. For its clients, they are down. */
-export const blacklistedBackends = memoize((v: View): readonly BeNode[] =>
-  holders(v).filter(node => blacklistings(v.world, node).length > 0),
+export const blacklistedBackends = memoize((v: ClusterView): readonly BeNode[] =>
+  allBackends(v).filter(node => blacklistingsOf(v.world, node).length > 0),
 );
 
 /** Whether this run may change the node, and its machine has answered. */
-export const reachable = (node: Node): boolean => node.selected && node.machine !== null;
+export const isSelectedAndReachable = (node: ClusterNode): boolean => node.selected && node.machine !== null;
 
 /** Whether the node's container has the declared definition. */
-export const current = (node: Node): boolean => node.container?.digest === node.service.digest;
+export const isUpToDate = (node: ClusterNode): boolean => node.container?.digest === node.service.digest;
 
 /** Whether the node's container has an outdated definition, and this run may restart it. */
-export const stale = (node: Node): boolean => reachable(node) && node.container !== null && !current(node);
+export const needsNewDefinition = (node: ClusterNode): boolean =>
+  isSelectedAndReachable(node) && node.container !== null && !isUpToDate(node);
 
-export const running = (node: Pick<Node, 'container'>): boolean => node.container?.state === 'running';
+export const isContainerRunning = (node: Pick<ClusterNode, 'container'>): boolean =>
+  node.container?.state === 'running';
 
 /** Whether the container runs, or Docker restarts it whenever it exits. Starting it again would not help. */
-export const keptRunning = (node: Pick<Node, 'container'>): boolean =>
-  running(node) || node.container?.state === 'restarting';
+export const isRunningOrRestarting = (node: Pick<ClusterNode, 'container'>): boolean =>
+  isContainerRunning(node) || node.container?.state === 'restarting';
 
 /** Whether the FE does not answer, and has the metadata of a founding or join that was never seen to finish. */
-export const unfinished = ({ machine, service, answers }: Node): boolean => {
+export const hasUnfinishedJoin = ({ machine, service, answers }: ClusterNode): boolean => {
   const fe = service.kind === 'fe' ? machine?.fe : null;
   return answers !== true && (fe?.meta === 'partial' || (fe?.meta === 'whole' && fe.state.joining));
 };
 
 /** Whether the FE may be founding or joining right now. Its start script records it if that was interrupted. */
-export const arriving = (node: Node): boolean =>
-  unfinished(node) && keptRunning(node) && node.machine?.fe.state.refused !== true;
+export const mayBeJoining = (node: ClusterNode): boolean =>
+  hasUnfinishedJoin(node) && isRunningOrRestarting(node) && node.machine?.fe.state.refused !== true;
 
 /**
  * Whether the node is known not to work, so that touching it makes nothing worse. A silent node with a healthy
  * container is not down: it works, and was only asked at the wrong port.
  */
-export const down = (node: Node): boolean =>
-  node.machine !== null && node.answers !== true && (!running(node) || (node.answers === false && !healthy(node)));
+export const isNodeDown = (node: ClusterNode): boolean =>
+  node.machine !== null &&
+  node.answers !== true &&
+  (!isContainerRunning(node) || (node.answers === false && !isContainerHealthy(node)));
 
-export const healthy = (node: Node): boolean => running(node) && node.container?.health === 'healthy';
+export const isContainerHealthy = (node: ClusterNode): boolean =>
+  isContainerRunning(node) && node.container?.health === 'healthy';
 
 /**
  * Whether the node works: the leader shows it alive with a recent heartbeat, it answers, and it has its data. If this
  * run has started the node, the row must also be newer than that start.
  */
-export function up(node: Node, memory: Memory): boolean {
+export function isNodeUp(node: ClusterNode, memory: RunMemory): boolean {
   const { row } = node;
   if (row === null || !row.alive || node.answers !== true) return false;
   if (node.unheard) return false;
-  if (missesData(node)) return false;
+  if (hasLostData(node)) return false;
   if ('join' in row && !row.join) return false;
   const before = memory.started[node.key];
   // This run has not started the node, or the node was not alive before: being alive now is enough.
   if (before === undefined || before.start_time === null) return true;
   // Alive and Join stay true through a whole restart (seen on a real FE): only a newer start time says that the node is
   // back. It comes with the answer to a heartbeat, and is by the node's clock: the leader's may be behind it.
-  const start = startTime(row);
+  const start = rowStartTime(row);
   return (start !== null && start > before.start_time) || heardAgain(node, row);
 }
 
 /** A BE whose clock was set back keeps its old start time until the clock catches up (ComputeNode.handleHbResponse). */
-const heardAgain = ({ container, machine, leader }: Node, row: FrontendRow | BackendRow): boolean =>
+const heardAgain = ({ container, machine, leader }: ClusterNode, row: FrontendRow | BackendRow): boolean =>
   container !== null &&
   machine !== null &&
   leader !== null &&
-  heardSince(row, container.started_at, { node: machine.clock_skew_ms, leader: leader.clock_skew_ms });
+  hasHeartbeatSince(row, container.started_at, { node: machine.clock_skew_ms, leader: leader.clock_skew_ms });
 
 /** Returns the storage folders of a BE that had data and are empty now. Newly declared folders do not count. */
-export function lostFolders({ machine, service }: Node): readonly string[] {
+export function lostFolders({ machine, service }: ClusterNode): readonly string[] {
   const data = machine?.be[service.name];
   if (data?.lost !== undefined) return data.lost.map(({ path }) => path);
   // A machine that only remembers its cluster does not say which folders had data: all of them are empty then.
@@ -337,19 +353,19 @@ export function lostFolders({ machine, service }: Node): readonly string[] {
   return isEmptied ? service.folders.filter(({ use }) => use === 'storage').map(({ host }) => host) : [];
 }
 
-export const missesData = (node: Node): boolean => lostFolders(node).length > 0;
+export const hasLostData = (node: ClusterNode): boolean => lostFolders(node).length > 0;
 
 /** A running BE does not notice an emptied folder: it stays alive, and queries that read there fail (seen on a real BE). */
-export const runsWithoutData = (node: Node): boolean => node.answers === true && missesData(node);
+export const runsWithoutData = (node: ClusterNode): boolean => node.answers === true && hasLostData(node);
 
 /** Whether the BE was a member of a cluster and its storage is empty: a disk is not mounted, or the data is lost. */
-export function storageIsLost({ selected, machine, service, answers }: BeNode): boolean {
+export function hasLostAllStorage({ selected, machine, service, answers }: BeNode): boolean {
   const data = machine?.be[service.name];
   return selected && answers !== true && data?.storage === 'empty' && data.member !== null;
 }
 
 /** Whether no deploy has reached the node yet: it has neither a container nor data, and never was a member. */
-export function neverRan({ machine, service, container, row }: Node): boolean {
+export function neverRan({ machine, service, container, row }: ClusterNode): boolean {
   if (machine === null || container !== null || row !== null) return false;
   if (machine.by_hand.some(one => one.service === service.name)) return false;
   if (service.kind === 'fe') return machine.fe.meta === 'empty' && machine.fe.state.member === null;
@@ -358,30 +374,30 @@ export function neverRan({ machine, service, container, row }: Node): boolean {
 }
 
 /** A compute node never holds tablets. */
-export const computing = ({ service }: BeNode): boolean => computes(service);
+export const isComputeNode = ({ service }: BeNode): boolean => isComputeService(service);
 
 /** Whether this is a compute node or a fully drained BE, so that no tablet suffers while it is down. */
-export const drainedEmpty = (node: BeNode): boolean =>
-  computing(node) || (node.row?.system_decommissioned === true && node.row.tablet_num === 0);
+export const holdsNoTablets = (node: BeNode): boolean =>
+  isComputeNode(node) || (node.row?.system_decommissioned === true && node.row.tablet_num === 0);
 
 /**
  * Whether some storage folders of the BE have lost their data, and others have not. Its start script refuses to start
  * it.
  */
-export function diskIsLost({ selected, machine, service, answers }: BeNode): boolean {
+export function hasLostSomeStorage({ selected, machine, service, answers }: BeNode): boolean {
   const data = machine?.be[service.name];
   return selected && answers !== true && data?.storage === 'partial' && data.lost !== undefined;
 }
 
 /** Returns the id of the cluster that the node's data belongs to; null or '' if it has none. */
-export function clusterIdOf({ machine, service }: Node): string | null {
+export function clusterIdOf({ machine, service }: ClusterNode): string | null {
   if (service.kind === 'fe') return machine?.fe.cluster_id ?? machine?.fe.state.member ?? null;
   const data = machine?.be[service.name];
   return data?.cluster_id ?? data?.member ?? null;
 }
 
 /** Whether the node has no data, or data of the cluster whose leader answers. */
-export const fitsCluster = ({ rows }: View, node: Node): boolean =>
+export const dataFitsCluster = ({ rows }: ClusterView, node: ClusterNode): boolean =>
   [null, '', rows?.frontends[0]?.cluster_id].includes(clusterIdOf(node));
 
 /** Whether the FE is registered with another role than cluster.yaml declares. */
@@ -389,19 +405,19 @@ export const roleDiffers = ({ row, service }: Pick<FeNode, 'row' | 'service'>): 
   row !== null && (row.role === 'OBSERVER') !== (service.role === 'observer');
 
 /** Returns the release in the node's row (`told`) and in its image tag (`tagged`); each is null if unknown. */
-export const releasesShown = ({ row, container }: Node) => ({
-  told: row?.version == null ? null : releaseOf(row.version),
+export const observedReleases = ({ row, container }: ClusterNode) => ({
+  told: row?.version == null ? null : releaseWithoutBuild(row.version),
   tagged: container === null ? null : releaseOfImage(container.image),
 });
 
-export const startTime = (row: FrontendRow | BackendRow): string | null =>
+export const rowStartTime = (row: FrontendRow | BackendRow): string | null =>
   'start_time' in row ? row.start_time : row.last_start_time;
 
 /** Cached for each observation of a machine, because several rules ask in every wave. */
-const staleOf = new WeakMap<HostWorld, { readonly host: CompiledHost; readonly paths: readonly string[] }>();
+const staleOf = new WeakMap<ObservedMachine, { readonly host: CompiledHost; readonly paths: readonly string[] }>();
 
 /** Paths of the host whose bytes differ from the compiled ones. */
-export function staleFiles(host: CompiledHost, machine: HostWorld): readonly string[] {
+export function staleFiles(host: CompiledHost, machine: ObservedMachine): readonly string[] {
   const found = staleOf.get(machine);
   if (found?.host === host) return found.paths;
   const paths = host.files.filter(file => machine.files[file.path] !== file.sha256).map(file => file.path);
@@ -410,7 +426,7 @@ export function staleFiles(host: CompiledHost, machine: HostWorld): readonly str
 }
 
 /** Returns the addresses of the other FEs that a machine should know: the followers that have joined. */
-export function peersFor(v: View, address: string): string[] {
+export function peerFrontendsFor(v: ClusterView, address: string): string[] {
   const met = v.rows?.frontends.filter(isVoter) ?? [];
   return met
     .map(row => row.host)

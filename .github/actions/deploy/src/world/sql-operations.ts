@@ -1,18 +1,18 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { withBlacklistEntry } from './blacklists.ts';
-import { type DeclaringStatement, sqlEntries } from './by-sql/table.ts';
-import { changedBackend, ledBy, onHost, withFe, withRows } from './change-world.ts';
-import { newBackend, newFrontend } from './fresh-world.ts';
-import type { ImageTime } from './situation.ts';
+import { type SqlEntryStatement, sqlEntries } from './by-sql/table.ts';
+import { updateBackendRow, updateFeData, updateMachine, updateRows, withNewLeader } from './change-world.ts';
+import { newBackendRow, newFrontendRow } from './fresh-world.ts';
+import type { MetadataImagePhase } from './situation.ts';
 import type { World } from './world.ts';
 import {
   type BackendRow,
   type BlacklistEntry,
   type FeData,
   type FrontendRow,
-  isAt,
-  MAPPED,
-  type Switches,
+  IPV4_MAPPED_PREFIX,
+  isBackendAt,
+  type UpgradeSwitches,
 } from './world.ts';
 
 /** One kind of statement. `Fields` are its properties besides `kind`. */
@@ -53,11 +53,11 @@ const sqlOperations = {
   }),
   addBackend: kind<AboutNode>({
     text: 'adding the BE',
-    after: (world, { host, port }) => withBackend(world, newBackend(host, port)),
+    after: (world, { host, port }) => withBackend(world, newBackendRow(host, port)),
   }),
   addComputeNode: kind<AboutNode>({
     text: 'adding the compute node',
-    after: (world, { host, port }) => withBackend(world, newBackend(host, port, 'cn')),
+    after: (world, { host, port }) => withBackend(world, newBackendRow(host, port, 'cn')),
   }),
   /**
    * The FE must be stopped first: a dropped FE that still runs answers from old metadata (seen on a real FE). The only
@@ -72,17 +72,19 @@ const sqlOperations = {
   /** The tablets move to the other BEs. A separate `dropBackend` removes the row when none is left. */
   decommissionBackend: kind<AboutNode>({
     text: 'draining the BE',
-    after: (world, node) => changedBackend(world, node, { system_decommissioned: true }),
+    after: (world, node) => updateBackendRow(world, node, { system_decommissioned: true }),
   }),
   /** The machine of the BE has another address. The BE keeps its id and its tablets, and works once it starts there. */
   moveBackend: kind<AboutNode & { readonly to: string }>({
     text: 'telling the new address of the BE',
     after: movedBackend,
-    between: (world, { to, ...node }) => [changedBackend(world, node, { host: to, registered: `${MAPPED}${to}` })],
+    between: (world, { to, ...node }) => [
+      updateBackendRow(world, node, { host: to, registered: `${IPV4_MAPPED_PREFIX}${to}` }),
+    ],
   }),
   cancelDecommission: kind<AboutNode>({
     text: 'cancelling the drain of the BE',
-    after: (world, node) => changedBackend(world, node, { system_decommissioned: false }),
+    after: (world, node) => updateBackendRow(world, node, { system_decommissioned: false }),
   }),
   addToBlacklist: blacklistChange('blacklisting the BE', id => ({ id, automatic: false })),
   removeFromBlacklist: blacklistChange('ending the blacklisting of the BE', () => null),
@@ -91,10 +93,10 @@ const sqlOperations = {
   /** The leader hands over to this follower, and its process goes on. If this fails, the cluster elects one later. */
   transferLeader: kind<AboutNode>({
     text: 'handing leadership over to',
-    after: (world, { host }) => ledBy(world, host),
+    after: (world, { host }) => withNewLeader(world, host),
   }),
   /** Changes all running FEs. An FE that starts later has the values of its fe.conf. */
-  setSwitches: kind<{ readonly switches: Switches }>({
+  setSwitches: kind<{ readonly switches: UpgradeSwitches }>({
     text: 'changing tablet balancing',
     after: (world, { switches }) => withSwitches(world, Object.keys(world.switches), switches),
     // It changes each FE separately: if one FE is down, it fails, but the others have changed (seen).
@@ -104,19 +106,19 @@ const sqlOperations = {
     },
   }),
   /** The leader writes its metadata to an image file and sends it to the other FEs. */
-  createImage: kind<{ readonly when: ImageTime }>({
+  createImage: kind<{ readonly when: MetadataImagePhase }>({
     text: 'writing the metadata as an image',
     after: world =>
       (world.cluster.known ? world.cluster.value.frontends : [])
         .filter(row => row.alive)
-        .reduce((at, row) => onHost(at, row.host, machine => withFe(machine, withNewImage)), world),
+        .reduce((at, row) => updateMachine(at, row.host, machine => updateFeData(machine, withNewImage)), world),
   }),
 };
 
 type Kinds = typeof sqlOperations;
 
-export type Statement =
-  | DeclaringStatement
+export type SqlStatement =
+  | SqlEntryStatement
   | {
       [Kind in keyof Kinds]: { readonly kind: Kind } & (Kinds[Kind] extends StatementKind<infer Fields>
         ? Fields
@@ -128,15 +130,15 @@ const kinds: Readonly<Record<string, unknown>> = {
   ...Object.fromEntries(sqlEntries.map(([, entry]) => [entry.kind, entry])),
 };
 
-export type BlacklistStatement = Extract<Statement, OnBlacklists>;
+export type BlacklistStatement = Extract<SqlStatement, OnBlacklists>;
 
-export const statementKind = (statement: Statement): StatementKind<Statement> =>
-  kinds[statement.kind] as StatementKind<Statement>;
+export const statementKind = (statement: SqlStatement): StatementKind<SqlStatement> =>
+  kinds[statement.kind] as StatementKind<SqlStatement>;
 
 /** Each FE changes its own list, so a broken connection can leave some of them changed. */
 function blacklistChange(text: string, entry: (id: string) => BlacklistEntry | null): StatementKind<OnBlacklists> {
   const changed = (world: World, node: AboutNode, frontends: readonly string[]): World => {
-    const row = world.cluster.known ? world.cluster.value.backends.find(one => isAt(one, node)) : undefined;
+    const row = world.cluster.known ? world.cluster.value.backends.find(one => isBackendAt(one, node)) : undefined;
     return row === undefined ? world : withBlacklistEntry(world, frontends, row.id, entry(row.id));
   };
   return {
@@ -148,36 +150,36 @@ function blacklistChange(text: string, entry: (id: string) => BlacklistEntry | n
 }
 
 const withFrontend = (world: World, { host, port }: AboutNode, role: FrontendRow['role']): World =>
-  withRows(world, ({ frontends }) =>
+  updateRows(world, ({ frontends }) =>
     frontends.some(row => row.host === host)
       ? {}
-      : { frontends: [...frontends, newFrontend(host, port, role, frontends[0]?.cluster_id ?? '')] },
+      : { frontends: [...frontends, newFrontendRow(host, port, role, frontends[0]?.cluster_id ?? '')] },
   );
 
 const withBackend = (world: World, added: BackendRow): World =>
-  withRows(world, ({ backends }) => {
-    const isThere = backends.some(row => isAt(row, { host: added.host, port: added.heartbeat_port }));
+  updateRows(world, ({ backends }) => {
+    const isThere = backends.some(row => isBackendAt(row, { host: added.host, port: added.heartbeat_port }));
     return isThere ? {} : { backends: [...backends, added] };
   });
 
 function withoutFrontend(world: World, { host }: AboutNode): World {
-  return withRows(world, rows => ({ frontends: rows.frontends.filter(row => row.host !== host) }));
+  return updateRows(world, rows => ({ frontends: rows.frontends.filter(row => row.host !== host) }));
 }
 
 function withoutBackend(world: World, node: AboutNode): World {
-  return withRows(world, rows => ({ backends: rows.backends.filter(row => !isAt(row, node)) }));
+  return updateRows(world, rows => ({ backends: rows.backends.filter(row => !isBackendAt(row, node)) }));
 }
 
 function movedBackend(world: World, { to, ...node }: AboutNode & { readonly to: string }): World {
-  return withRows(world, rows => ({
+  return updateRows(world, rows => ({
     backends: rows.backends.map(row => {
       const { registered: _, ...others } = row;
-      return isAt(row, node) ? { ...others, host: to } : row;
+      return isBackendAt(row, node) ? { ...others, host: to } : row;
     }),
   }));
 }
 
-const withSwitches = (world: World, addresses: readonly string[], switches: Switches): World => ({
+const withSwitches = (world: World, addresses: readonly string[], switches: UpgradeSwitches): World => ({
   ...world,
   switches: { ...world.switches, ...Object.fromEntries(addresses.map(address => [address, switches])) },
 });

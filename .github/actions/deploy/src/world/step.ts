@@ -1,8 +1,8 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
 import { SQL_STEP_TITLES } from './by-sql/table.ts';
-import type { Gate } from './gates.ts';
-import { type Operation, stoppedBy } from './operation.ts';
+import type { SafetyGate } from './gates.ts';
+import { type Operation, serviceStoppedBy } from './operation.ts';
 import { nodeKey } from './world.ts';
 
 /** The kinds of steps, as people see and approve them. */
@@ -43,39 +43,39 @@ const TITLES = {
   reboot: 'reboot HOST',
 } as const;
 
-export type Action = keyof typeof TITLES;
+export type StepAction = keyof typeof TITLES;
 
 /** Actions that stop a running node and start it again. The node may fail to come back. */
-export const RESTARTS: ReadonlySet<Action> = new Set(['restart', 'move', 'upgrade', 'downgrade']);
+export const RESTART_ACTIONS: ReadonlySet<StepAction> = new Set(['restart', 'move', 'upgrade', 'downgrade']);
 
 /** One task on one machine or in the cluster. Its operations run in order; the steps of a wave run together. */
 export interface Step {
-  readonly action: Action;
+  readonly action: StepAction;
   readonly host: string | null;
   readonly service: ServiceName | null;
   /** Why the step is needed, as one clause. */
   readonly reason: string;
   readonly operations: readonly Operation[];
   /** Checked again in the live cluster right before the step. */
-  readonly gates: readonly Gate[];
+  readonly gates: readonly SafetyGate[];
   /** Names what is unavailable during the step, or null. A step with an outage runs only with `allow_outage: true`. */
   readonly outage: string | null;
 }
 
 /** A change that a deploy leaves for a later run, with the reason. */
-export interface Postponed extends Problem {
+export interface PostponedChange extends Problem {
   /** Something is broken, so the run fails at its end. Absent if the change only waits for a person's decision. */
   readonly broken?: true;
 }
 
-export const asFailure = (problem: Problem): Postponed => ({ ...problem, broken: true });
+export const asFailure = (problem: Problem): PostponedChange => ({ ...problem, broken: true });
 
 /** Returns the postponed changes that make a run fail. */
-export const failures = (waiting: readonly Postponed[] = []): Problem[] =>
+export const failuresAmong = (waiting: readonly PostponedChange[] = []): Problem[] =>
   waiting.flatMap(({ broken, ...problem }) => (broken === true ? [problem] : []));
 
 /** The planner's decision after one observation. */
-export type Next =
+export type PlannerDecision =
   | {
       readonly kind: 'wave';
       readonly title: string;
@@ -98,15 +98,15 @@ export type Next =
       /** After the limit, the run goes on without it. */
       readonly optional?: true;
       /** Changes that wait for other reasons; absent if there are none. */
-      readonly waiting?: readonly Postponed[];
+      readonly waiting?: readonly PostponedChange[];
     }
   | {
       readonly kind: 'blocked';
-      readonly problems: readonly Postponed[];
+      readonly problems: readonly PostponedChange[];
       /** A deploy postpones these changes, goes on with the rest, and lists them at its end. */
       readonly optional?: true;
     }
-  | { readonly kind: 'done'; readonly waiting?: readonly Postponed[] };
+  | { readonly kind: 'done'; readonly waiting?: readonly PostponedChange[] };
 
 /** Title of a step in plans, logs and reports: `restart starrocks-be on 10.0.0.11`. */
 export const stepTitle = ({ action, host, service }: Pick<Step, 'action' | 'host' | 'service'>): string =>
@@ -116,11 +116,11 @@ export const stepTitle = ({ action, host, service }: Pick<Step, 'action' | 'host
 export const stoppedNodes = (operations: readonly Operation[]): ReadonlySet<string> =>
   new Set(
     operations.flatMap(operation => {
-      const node = stoppedBy(operation);
+      const node = serviceStoppedBy(operation);
       return node === null ? [] : [nodeKey(node.host, node.service)];
     }),
   );
 
 /** Returns one sentence for each step that takes something away from clients while it runs. */
-export const outagesOf = (steps: readonly Pick<Step, 'action' | 'host' | 'service' | 'outage'>[]): string[] =>
+export const describeOutages = (steps: readonly Pick<Step, 'action' | 'host' | 'service' | 'outage'>[]): string[] =>
   steps.flatMap(step => (step.outage === null ? [] : [`${stepTitle(step)} causes an outage of ${step.outage}.`]));

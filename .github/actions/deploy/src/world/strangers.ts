@@ -1,36 +1,36 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { memoize } from './memoize.ts';
-import { renamed } from './renamed.ts';
-import { kindOf, placeOf } from './row.ts';
-import { computing, members, type Node, strangeBackends, type View } from './situation.ts';
-import type { BackendRow, FrontendRow, HostWorld, Marker } from './world.ts';
+import { renamedRows } from './renamed.ts';
+import { nodeKindOfRow, rowEndpoint } from './row.ts';
+import { allFrontends, type ClusterNode, type ClusterView, isComputeNode, undeclaredBackendRows } from './situation.ts';
+import type { BackendRow, DeployMarker, FrontendRow, ObservedMachine } from './world.ts';
 
 /** Returns the machine's deploy marker if another cluster wrote it; null if the machine is free or in this cluster. */
-export const otherCluster = ({ marker }: HostWorld, { cluster }: ClusterJson): Marker | null =>
+export const markerOfOtherCluster = ({ marker }: ObservedMachine, { cluster }: ClusterJson): DeployMarker | null =>
   marker === null || marker.cluster === cluster ? null : marker;
 
 /** Whether the answering FE's machine has StarRocks that this tool did not start. Its rows may be another cluster's. */
-export const isForeign = ({ rows, machines }: View): boolean =>
+export const answeredByForeignFe = ({ rows, machines }: ClusterView): boolean =>
   (machines.get(rows?.asked ?? '')?.strangers.length ?? 0) > 0;
 
 /** A registered node that neither cluster.yaml nor its history in git names by the address and port of its row. */
-export interface Stranger {
+export interface UndeclaredRow {
   readonly code: 'E_RENAMED' | 'E_FE_PORT_MOVED' | 'E_BE_PORT_MOVED' | 'E_COMPUTE_NODES' | 'E_UNKNOWN_MEMBER';
   readonly row: FrontendRow | BackendRow;
   /** The declared nodes that the row may belong to; [] if it belongs to none of them. */
-  readonly nodes: readonly Node[];
+  readonly nodes: readonly ClusterNode[];
   readonly message: string;
   /** Never proposes to drop a live node: it may be somebody else's, or declared under another name. */
   readonly hint: string;
 }
 
-export const strangers = memoize((v: View): readonly Stranger[] => {
+export const undeclaredRows = memoize((v: ClusterView): readonly UndeclaredRow[] => {
   const { rows } = v;
   if (rows === null) return [];
-  const own = new Set<object | null>(members(v).map(node => node.row));
-  const known = new Map(renamed(v).map(one => [one.row, one]));
-  const all = [...rows.frontends.filter(row => !own.has(row)), ...strangeBackends(v)];
-  return all.map((row): Stranger => {
+  const own = new Set<object | null>(allFrontends(v).map(node => node.row));
+  const known = new Map(renamedRows(v).map(one => [one.row, one]));
+  const all = [...rows.frontends.filter(row => !own.has(row)), ...undeclaredBackendRows(v)];
+  return all.map((row): UndeclaredRow => {
     const found = known.get(row);
     if (found !== undefined) return { code: 'E_RENAMED', ...found };
     return 'edit_log_port' in row ? strangeFrontend(v, row) : strangeBackend(v, row);
@@ -38,13 +38,13 @@ export const strangers = memoize((v: View): readonly Stranger[] => {
 });
 
 const inNoFile = (row: FrontendRow | BackendRow): string =>
-  `The ${kindOf(row)} ${placeOf(row)} is registered${row.alive ? ' and alive' : ''}, but it is neither in cluster.yaml nor in its git history.`;
+  `The ${nodeKindOfRow(row)} ${rowEndpoint(row)} is registered${row.alive ? ' and alive' : ''}, but it is neither in cluster.yaml nor in its git history.`;
 
 /** Only a node that is down may be forgotten, and only if its machine does not come back. */
 const dropRow = ({ host }: FrontendRow | BackendRow): string =>
   `\`npm run repair -- drop --hosts ${host} --reason …\` removes its row.`;
 
-function strangeFrontend(v: View, row: FrontendRow): Stranger {
+function strangeFrontend(v: ClusterView, row: FrontendRow): UndeclaredRow {
   const node = v.frontends.find(one => one.host.address === row.host);
   if (node !== undefined) {
     return {
@@ -61,11 +61,11 @@ function strangeFrontend(v: View, row: FrontendRow): Stranger {
 }
 
 /** Explains a row that matches no declared BE: either a node's port has changed, or nobody declared the node. */
-function strangeBackend(v: View, row: BackendRow): Stranger {
+function strangeBackend(v: ClusterView, row: BackendRow): UndeclaredRow {
   const { host, heartbeat_port: port } = row;
   const cn = row.computes === true;
-  const what = kindOf(row);
-  const node = v.backends.find(one => one.host.address === host && one.row === null && computing(one) === cn);
+  const what = nodeKindOfRow(row);
+  const node = v.backends.find(one => one.host.address === host && one.row === null && isComputeNode(one) === cn);
   if (node !== undefined) {
     return {
       ...{ code: 'E_BE_PORT_MOVED', row, nodes: [node] },
@@ -83,4 +83,4 @@ function strangeBackend(v: View, row: BackendRow): Stranger {
 const dropBackendRow = (row: BackendRow): string =>
   row.tablet_num === 0
     ? dropRow(row)
-    : `let StarRocks copy its ${row.tablet_num} tablets from other BEs with \`ALTER SYSTEM DECOMMISSION BACKEND "${placeOf(row)}"\`. Once none is left, ${dropRow(row)}`;
+    : `let StarRocks copy its ${row.tablet_num} tablets from other BEs with \`ALTER SYSTEM DECOMMISSION BACKEND "${rowEndpoint(row)}"\`. Once none is left, ${dropRow(row)}`;

@@ -1,5 +1,5 @@
-import { majority, replicasAway } from './gates.ts';
-import { blacklistedBackends, holders, up, type View } from './situation.ts';
+import { majority, maxBackendsDown } from './gates.ts';
+import { allBackends, blacklistedBackends, type ClusterView, isNodeUp } from './situation.ts';
 
 /** A tablet that StarRocks has yet to repair or to move. */
 export interface UnhealthyTablet {
@@ -20,19 +20,19 @@ export interface UnhealthyTablet {
  * left out: no wait helps them.
  * @param keys of the BEs that are to stop
  */
-export function losingMajority(
-  v: View,
+export function tabletsLosingMajority(
+  v: ClusterView,
   keys: readonly string[],
   tablets: readonly UnhealthyTablet[],
 ): UnhealthyTablet[] {
   const listed = new Set(blacklistedBackends(v));
-  const idsOf = (nodes: View['backends']) => new Set(nodes.map(({ row }) => row?.id));
-  const ailing = idsOf(holders(v).filter(node => !up(node, v.memory) || listed.has(node)));
-  const stopping = idsOf(holders(v).filter(node => keys.includes(node.key)));
+  const idsOf = (nodes: ClusterView['backends']) => new Set(nodes.map(({ row }) => row?.id));
+  const ailing = idsOf(allBackends(v).filter(node => !isNodeUp(node, v.memory) || listed.has(node)));
+  const stopping = idsOf(allBackends(v).filter(node => keys.includes(node.key)));
   const working = new Set(v.rows?.backends.flatMap(({ id, alive }) => (alive && !ailing.has(id) ? id : [])));
   return tablets.filter(({ is_own, wanted, whole_on }) => {
     const now = whole_on.filter(id => working.has(id));
     const then = now.filter(id => !stopping.has(id));
-    return !is_own && replicasAway(wanted) > 0 && now.length >= majority(wanted) && then.length < majority(wanted);
+    return !is_own && maxBackendsDown(wanted) > 0 && now.length >= majority(wanted) && then.length < majority(wanted);
   });
 }

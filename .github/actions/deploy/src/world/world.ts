@@ -12,7 +12,7 @@ export const unknown = (reason: string): Known<never> => ({
 /** Everything that the planner knows about the machines and the cluster at one moment, as plain JSON data. */
 export interface World {
   /** By address. A host in maintenance or without an answer is unknown. */
-  readonly hosts: Readonly<Record<string, Known<HostWorld>>>;
+  readonly hosts: Readonly<Record<string, Known<ObservedMachine>>>;
   /** Rows of the leader; unknown while no leader answers. */
   readonly cluster: Known<ClusterRows>;
   /**
@@ -44,7 +44,7 @@ export interface World {
   /** Whether the node itself answers (FE: SQL on its own query_port; BE: GET /api/health), by `address/service`. */
   readonly answers: Readonly<Record<string, Known<boolean>>>;
   /** By address of an FE that answers. Observed only until the settings are restored after a release change. */
-  readonly switches: Readonly<Record<string, Switches>>;
+  readonly switches: Readonly<Record<string, UpgradeSwitches>>;
   /** By address of an FE that answers: the BEs and compute nodes that it does not use. Absent if they were not read. */
   readonly blacklists?: Readonly<Record<string, Known<readonly BlacklistEntry[]>>>;
   /** The user lacks the privilege BLACKLIST, so the lists were not read. */
@@ -97,7 +97,7 @@ export interface MemoryChange {
  * Settings that a release change overrides for its duration, with the names of ADMIN SHOW FRONTEND CONFIG. Each FE has
  * its own values, in memory. All but the last control the tablet scheduler.
  */
-export const SWITCHES = [
+export const UPGRADE_SWITCHES = [
   'tablet_sched_max_scheduling_tablets',
   'tablet_sched_max_balancing_tablets',
   'tablet_sched_disable_balance',
@@ -106,15 +106,16 @@ export const SWITCHES = [
   'metadata_ignore_unknown_operation_type',
 ] as const;
 
-export type Switches = Readonly<Record<(typeof SWITCHES)[number], string>>;
+export type UpgradeSwitches = Readonly<Record<(typeof UPGRADE_SWITCHES)[number], string>>;
 
-export const sameSwitches = (a: Switches, b: Switches): boolean => SWITCHES.every(key => a[key] === b[key]);
+export const sameSwitches = (a: UpgradeSwitches, b: UpgradeSwitches): boolean =>
+  UPGRADE_SWITCHES.every(key => a[key] === b[key]);
 
 /** Machines that answered, by address. */
-export type Machines = ReadonlyMap<string, HostWorld>;
+export type MachinesByAddress = ReadonlyMap<string, ObservedMachine>;
 
-export function machinesOf(hosts: World['hosts']): Machines {
-  const found = new Map<string, HostWorld>();
+export function reachedMachines(hosts: World['hosts']): MachinesByAddress {
+  const found = new Map<string, ObservedMachine>();
   // Object.entries would make a pair for each of hundreds of machines.
   for (const address in hosts) {
     const answer = hosts[address];
@@ -124,13 +125,13 @@ export function machinesOf(hosts: World['hosts']): Machines {
 }
 
 /** Returns the answer of one machine; undefined if it gave none. */
-export function machineAt(hosts: World['hosts'], address: string): HostWorld | undefined {
+export function machineAt(hosts: World['hosts'], address: string): ObservedMachine | undefined {
   const answer = hosts[address];
   return answer?.known === true ? answer.value : undefined;
 }
 
 /** Whether the node with this `nodeKey` is known to answer. */
-export function doesAnswer(answers: World['answers'], key: string): boolean {
+export function nodeAnswers(answers: World['answers'], key: string): boolean {
   const answer = answers[key];
   return answer?.known === true && answer.value;
 }
@@ -147,12 +148,12 @@ type Docker =
   | { readonly known: false; readonly reason: string; readonly fix?: string };
 
 /** Everything that one observation found on one machine. */
-export interface HostWorld {
+export interface ObservedMachine {
   /** The machine's clock minus the runner's, in milliseconds; 0 if the answer's delay may explain the difference. */
   readonly clock_skew_ms: number;
   readonly docker: Docker;
   /** The last change by this tool; null if it never touched the machine. */
-  readonly marker: Marker | null;
+  readonly marker: DeployMarker | null;
   /** SHA-256 by path of every file under deploy_dir that is or could be compiled, without data, logs and state. */
   readonly files: Readonly<Record<string, string>>;
   /** Texts of conf, env and Compose files that differ from the compiled ones, by path. They may hold secrets. */
@@ -164,7 +165,7 @@ export interface HostWorld {
   /** Containers with this cluster's label, in any state. */
   readonly containers: readonly Container[];
   /** Containers with our service names that a person started and nobody has adopted yet. */
-  readonly by_hand: readonly HandMade[];
+  readonly by_hand: readonly HandMadeContainer[];
   /** Storage folders that a BE's container still uses, that cluster.yaml no longer names, and that hold no tablets. */
   readonly vacant: readonly string[];
   /** Copies that a deploy makes in new data folders of cluster.yaml; absent if there are none. */
@@ -181,9 +182,9 @@ export interface HostWorld {
   readonly fe: FeData;
   /** Storage of each declared BE. */
   readonly be: Readonly<Partial<Record<ServiceName, BeData>>>;
-  readonly listeners: readonly Listener[];
+  readonly listeners: readonly PortListener[];
   /** Absent if no keepalived runs there, and none was killed. */
-  readonly keepalived?: Keepalived;
+  readonly keepalived?: KeepalivedState;
   readonly disks: readonly Disk[];
   /** Bytes of RAM. */
   readonly memory: number;
@@ -203,7 +204,7 @@ export interface HostWorld {
 }
 
 /** The state of the clients' virtual IP on one machine. */
-export interface Keepalived {
+export interface KeepalivedState {
   readonly address: string;
   /** A network interface of the machine has the address. */
   readonly holds: boolean;
@@ -232,7 +233,7 @@ export interface DataCopy {
 }
 
 /** The content of `<deploy_dir>/state/deployed.json`, which every activation and refresh writes. */
-export interface Marker {
+export interface DeployMarker {
   readonly cluster: string;
   readonly repository: string;
   readonly commit: string;
@@ -273,7 +274,7 @@ export interface Container {
 }
 
 /** A container that a person started, with everything that decides whether ours can replace it. */
-export interface HandMade {
+export interface HandMadeContainer {
   readonly service: string;
   readonly id: string;
   readonly image: string;
@@ -333,7 +334,7 @@ export interface FeData {
  * Whether somebody dropped the FE and added it again. The row then has a new name, and the FE never becomes ready with
  * metadata of the old one (seen on a real FE). An FE that has joined is fine, whatever its files say.
  */
-export const namedOtherwise = (fe: FeData | undefined, row: FrontendRow | null): boolean =>
+export const hasMetadataOfDroppedFe = (fe: FeData | undefined, row: FrontendRow | null): boolean =>
   fe?.meta === 'whole' && fe.name !== undefined && row !== null && !row.join && row.name !== fe.name;
 
 /** The FE's records in the machine's `state/`. They are kept twice, and either copy counts. */
@@ -347,7 +348,7 @@ export interface FeState {
   /** Addresses of other FEs in the cluster. */
   readonly peers: readonly string[];
   /** The cluster's settings from before the release change; null if no change is under way. */
-  readonly switches: Switches | null;
+  readonly switches: UpgradeSwitches | null;
   /** UnhealthyTabletNum from before the release change; absent if it was not saved. */
   readonly unhealthy?: number;
   /** A downgrade is under way: the FE starts with the setting that lets it read the journal of a newer leader. */
@@ -374,7 +375,7 @@ export interface LostFolder {
   readonly unmounted: boolean;
 }
 
-export interface Listener {
+export interface PortListener {
   readonly port: number;
   /** Program name and pid: `nginx (812)`; '?' if the machine does not show them. */
   readonly owner: string;
@@ -420,7 +421,7 @@ export interface ClusterRows {
    */
   readonly scarce_without?: Readonly<Record<string, number>>;
   /** Tables that need more BEs than cluster.yaml names. Observed only while a BE leaves; absent if that is unknown. */
-  readonly wide_tables?: readonly WideTable[];
+  readonly wide_tables?: readonly HighReplicaTable[];
   readonly replicas?: number | null;
   /** Why StarRocks does not copy tablets now, in its own words. Observed only while a BE drains; absent if it says nothing. */
   readonly clone_error?: string;
@@ -440,7 +441,7 @@ export interface GlobalVariable {
   readonly isDefault: boolean;
 }
 
-export interface WideTable {
+export interface HighReplicaTable {
   readonly database: string;
   readonly table: string;
   /** The highest replica count among the table's partitions. */
@@ -478,7 +479,7 @@ export interface FrontendRow {
 }
 
 /** StarRocks cannot change one IP directly into another. With this prefix, an IPv4 address counts as a host name. */
-export const MAPPED = '::ffff:';
+export const IPV4_MAPPED_PREFIX = '::ffff:';
 
 export interface BackendRow {
   /** A compute node, which holds no tablets. Absent for a BE. */
@@ -506,11 +507,13 @@ export interface BackendRow {
 }
 
 /** Whether this is the row of the BE there: its address and heartbeat port are its identity. */
-export const isAt = (row: BackendRow, { host, port }: { readonly host: string; readonly port: number }): boolean =>
-  row.host === host && row.heartbeat_port === port;
+export const isBackendAt = (
+  row: BackendRow,
+  { host, port }: { readonly host: string; readonly port: number },
+): boolean => row.host === host && row.heartbeat_port === port;
 
 /** Returns the label that a BE of this host should have: '' for none. null: cluster.yaml never named one. */
-export const locationOf = (
+export const wantedLocationLabel = (
   { old_locations = {} }: World,
   { address, location }: Pick<CompiledHost, 'address' | 'location'>,
 ): string | null => location ?? (address in old_locations ? '' : null);

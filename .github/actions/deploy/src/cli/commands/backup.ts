@@ -1,11 +1,11 @@
 import { Option } from 'commander';
 import { listBackups } from '../../backup/list-backups.ts';
-import { listText } from '../../backup/list-text.ts';
-import { rulesOf } from '../../backup/tell-prometheus.ts';
-import { readDesired } from '../../repository/desired.ts';
+import { backupListText } from '../../backup/list-text.ts';
+import { backupMetricRules } from '../../backup/tell-prometheus.ts';
+import { readDesiredState } from '../../repository/desired.ts';
 import { nonEmptyValue, OPTION, timeoutsOption, withClusterOptions } from '../options.ts';
 import { runInTerminal } from '../run-in-terminal.ts';
-import { inputOf, type TerminalOptions } from '../terminal-options.ts';
+import { type TerminalOptions, verbInputFromOptions } from '../terminal-options.ts';
 import { verbCommand } from '../verb-command.ts';
 
 export const BACKUP_COMMAND = verbCommand('backup', {
@@ -45,12 +45,12 @@ interface BackupOptions extends TerminalOptions {
 /** Makes a backup, or shows those that are in the bucket. */
 async function backup({ list, rules, ...options }: BackupOptions): Promise<number> {
   if (list !== true) return runInTerminal('backup', options);
-  const found = await listBackups(await inputOf('backup', options), process.env);
+  const found = await listBackups(await verbInputFromOptions('backup', options), process.env);
   if (rules === true) {
-    const { cluster } = await readDesired(options.generated);
-    process.stdout.write(rulesOf(cluster, found));
+    const { cluster } = await readDesiredState(options.generated);
+    process.stdout.write(backupMetricRules(cluster, found));
     return 0;
   }
-  process.stdout.write(options.json === true ? `${JSON.stringify(found, null, 2)}\n` : `${listText(found)}\n`);
+  process.stdout.write(options.json === true ? `${JSON.stringify(found, null, 2)}\n` : `${backupListText(found)}\n`);
   return 0;
 }

@@ -2,27 +2,27 @@ import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { $ } from 'zx/core';
 import { compileNow } from '#compiler/command/compile-command.ts';
-import { standsIn } from '#compiler/command/find-clusters.ts';
+import { enclosingClusterFolder } from '#compiler/command/find-clusters.ts';
 import { mysqlCommand } from '#compiler/emit/mysql-command.ts';
-import { CONDITIONS } from '../../conditions/conditions.ts';
-import { untrusted } from '../../diagnose/host-keys.ts';
-import { DeployError, orNull } from '../../error.ts';
-import { ownFiles } from '../../install/own-files.ts';
+import { MACHINE_CONDITIONS } from '../../conditions/conditions.ts';
+import { untrustedHostNames } from '../../diagnose/host-keys.ts';
+import { DeployError, nullOnDeployError } from '../../error.ts';
+import { ownerFiles } from '../../install/own-files.ts';
 import type { RunReport } from '../../report/run-report.ts';
-import { readDesired } from '../../repository/desired.ts';
-import { checkFreshness } from '../../repository/freshness.ts';
+import { readDesiredState } from '../../repository/desired.ts';
+import { assertGeneratedIsFresh } from '../../repository/freshness.ts';
 import { readKnownHosts } from '../../repository/known-hosts-file.ts';
-import { Examiner } from '../../run/examine.ts';
-import { prepareWithoutSql } from '../../run/start.ts';
-import { visible } from '../../safe-text/visible.ts';
-import { movingAddress } from '../../world/moving-address.ts';
+import { MachineExaminer } from '../../run/examine.ts';
+import { prepareRunWithoutSql } from '../../run/start.ts';
+import { visibleText } from '../../safe-text/visible.ts';
+import { virtualIpOf } from '../../world/moving-address.ts';
 import { askYesNo } from '../ask.ts';
 import { prepareMachines } from '../prepare-machines.ts';
 import { isPlanRefused, runInTerminal } from '../run-in-terminal.ts';
-import { say } from '../say.ts';
-import { inputOf, reportInTerminal, type TerminalOptions } from '../terminal-options.ts';
+import { printNotice } from '../say.ts';
+import { runWithProgress, type TerminalOptions, verbInputFromOptions } from '../terminal-options.ts';
 import { verbCommand } from '../verb-command.ts';
-import { trust } from './trust.ts';
+import { trustHostKeys } from './trust.ts';
 
 export const PLAN_COMMAND = verbCommand('plan', {
   group: 'deploy',
@@ -43,7 +43,7 @@ export const DEPLOY_COMMAND = verbCommand('deploy', {
 /** Returns the plan, after offering what a deploy still needs: a compile, host keys, prepared machines, a commit. */
 async function prepareAndPlan(options: TerminalOptions): Promise<RunReport> {
   await prepareCheckout(options);
-  const plan = () => reportInTerminal('deploy', { ...options, dryRun: true });
+  const plan = () => runWithProgress('deploy', { ...options, dryRun: true });
   const first = await plan();
   const shown = (await preparePlanned(options, first)) ? await plan() : first;
   if (shown.waves.length === 0 || isPlanRefused(shown)) return shown;
@@ -52,23 +52,23 @@ async function prepareAndPlan(options: TerminalOptions): Promise<RunReport> {
 }
 
 async function sayWhereToConnect({ generated }: TerminalOptions): Promise<void> {
-  const { cluster } = await readDesired(generated);
-  process.stdout.write(`To connect: ${mysqlCommand(cluster, movingAddress(cluster.hosts))}\n`);
+  const { cluster } = await readDesiredState(generated);
+  process.stdout.write(`To connect: ${mysqlCommand(cluster, virtualIpOf(cluster.hosts))}\n`);
 }
 
 /** Compiles cluster.yaml and learns host keys where a deploy would be refused without that. A person may say no. */
 async function prepareCheckout(options: TerminalOptions): Promise<void> {
   const { cluster, generated, knownHosts } = options;
   if (await wantsCompile(cluster, generated)) compileNow({ cluster, out: generated });
-  const desired = await orNull(readDesired(generated));
+  const desired = await nullOnDeployError(readDesiredState(generated));
   if (desired === null) return;
   const known = await readKnownHosts(knownHosts);
-  if (untrusted(desired.cluster, known).length > 0) await trust(options);
+  if (untrustedHostNames(desired.cluster, known).length > 0) await trustHostKeys(options);
 }
 
 async function wantsCompile(cluster: string, generated: string): Promise<boolean> {
   try {
-    await checkFreshness(cluster, generated);
+    await assertGeneratedIsFresh(cluster, generated);
     return false;
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
@@ -81,18 +81,23 @@ async function wantsCompile(cluster: string, generated: string): Promise<boolean
   }
 }
 
-const REFUSALS: ReadonlySet<unknown> = new Set(CONDITIONS.map(({ refuses }) => refuses));
+const REFUSALS: ReadonlySet<unknown> = new Set(MACHINE_CONDITIONS.map(({ refuses }) => refuses));
 
 /** Steps that bring the first node of the cluster to a machine. */
-const FIRST: ReadonlySet<string> = new Set(['found', 'join', 'add']);
+const FIRST_NODE_ACTIONS: ReadonlySet<string> = new Set(['found', 'join', 'add']);
 
 /** Returns the machines that are new to the cluster, or that lack something without which a deploy leaves them out. */
-function unprepared({ hosts, waves, problems, waiting = [], frontends }: RunReport): string[] {
+function machinesToPrepare({ hosts, waves, problems, waiting = [], frontends }: RunReport): string[] {
   const lacking = [...problems, ...waiting].flatMap(({ code, host }) => (REFUSALS.has(code) && host ? [host] : []));
   const steps = waves.flatMap(wave => wave.steps);
   const founds = steps.some(({ action }) => action === 'found') || (frontends.length === 0 && lacking.length > 0);
   if (founds) return hosts.map(({ address }) => address);
-  return [...new Set([...lacking, ...steps.flatMap(({ action, host }) => (FIRST.has(action) && host ? [host] : []))])];
+  return [
+    ...new Set([
+      ...lacking,
+      ...steps.flatMap(({ action, host }) => (FIRST_NODE_ACTIONS.has(action) && host ? [host] : [])),
+    ]),
+  ];
 }
 
 /**
@@ -100,10 +105,10 @@ function unprepared({ hosts, waves, problems, waiting = [], frontends }: RunRepo
  * @returns whether something was changed there, so that the plan may be out of date
  */
 async function preparePlanned(options: TerminalOptions, plan: RunReport): Promise<boolean> {
-  const hosts = unprepared(plan);
+  const hosts = machinesToPrepare(plan);
   if (hosts.length === 0) return false;
-  const input = await inputOf('status', { ...options, hosts: hosts.join(',') });
-  const examiner = new Examiner(await prepareWithoutSql(input, process.env));
+  const input = await verbInputFromOptions('status', { ...options, hosts: hosts.join(',') });
+  const examiner = new MachineExaminer(await prepareRunWithoutSql(input, process.env));
   try {
     return (await prepareMachines(examiner, await examiner.look(), {})) !== null;
   } finally {
@@ -129,7 +134,7 @@ async function commitPlanned(options: TerminalOptions, subject: string): Promise
     : 'This change is in no commit. Commit it?';
   const said = (await askYesNo(question, 'yes')) ? await commit(folder, files, subject, isNew) : '';
   if (said === null) return true;
-  say(`${said}This change is in no commit.`);
+  printNotice(`${said}This change is in no commit.`);
   return false;
 }
 
@@ -140,14 +145,14 @@ async function commit(
   subject: string,
   isNew: boolean,
 ): Promise<string | null> {
-  const top = isNew ? (standsIn(folder)?.top ?? folder) : folder;
+  const top = isNew ? (enclosingClusterFolder(folder)?.top ?? folder) : folder;
   // A key with a passphrase, or a hook, may ask the person.
   const git = $({ cwd: top, nothrow: true, quiet: true, stdio: ['inherit', 'pipe', 'pipe'] });
-  const own = isNew ? ['.github', ...ownFiles('').keys()].map(path => join(top, path)).filter(existsSync) : [];
+  const own = isNew ? ['.github', ...ownerFiles('').keys()].map(path => join(top, path)).filter(existsSync) : [];
   const all = [...new Set([...files, ...own])];
   // Workflows deploy the branch main. An older git has no `--initial-branch`.
   if (isNew) await git`git init -q && git symbolic-ref HEAD refs/heads/main`;
   const added = await git`git add -- ${all}`;
   const done = added.exitCode === 0 ? await git`git commit -q -m ${subject} -- ${all}` : added;
-  return done.exitCode === 0 ? null : `git: ${visible(done.stderr.trim().split('\n').slice(0, 4).join(' '))}\n`;
+  return done.exitCode === 0 ? null : `git: ${visibleText(done.stderr.trim().split('\n').slice(0, 4).join(' '))}\n`;
 }

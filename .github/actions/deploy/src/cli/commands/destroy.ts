@@ -1,8 +1,8 @@
-import { readDesired } from '../../repository/desired.ts';
+import { readDesiredState } from '../../repository/desired.ts';
 import { destroyCommands } from '../../run/destroy-commands.ts';
 import type { CommandDefinition } from '../command.ts';
 import { OPTION } from '../options.ts';
-import { hostsOf } from '../site.ts';
+import { hostsInOption } from '../site.ts';
 
 export const DESTROY_COMMAND: CommandDefinition = {
   name: 'destroy',
@@ -13,7 +13,7 @@ export const DESTROY_COMMAND: CommandDefinition = {
 };
 
 async function destroy(options: { readonly generated: string; readonly hosts?: string }): Promise<number> {
-  const { cluster } = await readDesired(options.generated);
-  process.stdout.write(destroyCommands(cluster, hostsOf(options)));
+  const { cluster } = await readDesiredState(options.generated);
+  process.stdout.write(destroyCommands(cluster, hostsInOption(options)));
   return 0;
 }

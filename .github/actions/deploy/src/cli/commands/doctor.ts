@@ -1,23 +1,23 @@
 import { dirname, resolve } from 'node:path';
 import { $ } from 'zx/core';
-import { standsIn } from '#compiler/command/find-clusters.ts';
+import { enclosingClusterFolder } from '#compiler/command/find-clusters.ts';
 import { plural } from '#compiler/diagnostics/counted.ts';
-import { type Checked, checked } from '../../diagnose/checks.ts';
-import { hostOf, repositoryOf } from '../../github/server.ts';
-import { checksScreen } from '../../report/checks-screen.ts';
-import { allWell, checkLines, checksSummary, type Told } from '../../report/checks-text.ts';
-import { hostsOf } from '../../report/preparation-text.ts';
-import { wrapped } from '../../report/wrapped.ts';
-import { readDesired } from '../../repository/desired.ts';
-import { dataFolders } from '../../review/data-folders.ts';
-import { type Examination, Examiner } from '../../run/examine.ts';
-import { prepareWithoutSql } from '../../run/start.ts';
-import { checkGitHub, gitHubSteps } from '../at-github.ts';
-import { checkout, NEEDED } from '../checkout.ts';
+import { type MachineCheck, toMachineCheck } from '../../diagnose/checks.ts';
+import { gitUrlHost, gitUrlRepository } from '../../github/server.ts';
+import { doctorScreen } from '../../report/checks-screen.ts';
+import { checksSummary, type DoctorCheck, detailedCheckLines, passedCheckLines } from '../../report/checks-text.ts';
+import { hostsToPrepare } from '../../report/preparation-text.ts';
+import { wrapText } from '../../report/wrapped.ts';
+import { readDesiredState } from '../../repository/desired.ts';
+import { describeDataFolders } from '../../review/data-folders.ts';
+import { type Examination, MachineExaminer } from '../../run/examine.ts';
+import { prepareRunWithoutSql } from '../../run/start.ts';
+import { checkGitHubSettings, gitHubSetupSteps } from '../at-github.ts';
+import { BLOCKING_CHECKS, checkCheckout } from '../checkout.ts';
 import type { CommandDefinition } from '../command.ts';
 import { withReportOptions } from '../options.ts';
-import { lackingIn, prepareMachines } from '../prepare-machines.ts';
-import { colourOfTerminal, inputOf, type TerminalOptions } from '../terminal-options.ts';
+import { fixableProblems, prepareMachines } from '../prepare-machines.ts';
+import { type TerminalOptions, terminalColour, verbInputFromOptions } from '../terminal-options.ts';
 
 export const DOCTOR_COMMAND: CommandDefinition = {
   name: 'doctor',
@@ -44,26 +44,26 @@ interface DoctorOptions extends TerminalOptions {
   readonly github?: boolean;
 }
 
-const print = (lines: readonly string[]): void => void process.stdout.write(`${lines.join('\n')}\n`);
+const printLines = (lines: readonly string[]): void => void process.stdout.write(`${lines.join('\n')}\n`);
 
-const exitCode = (all: readonly Checked[]): number => (all.some(({ level }) => level === 'fail') ? 2 : 0);
+const exitCode = (all: readonly MachineCheck[]): number => (all.some(({ level }) => level === 'fail') ? 2 : 0);
 
 /**
  * Looks at a fresh checkout and its machines and says what is missing for the first deploy.
  * @returns 0 nothing missing, 2 something to fix, 1 it could not look
  */
 async function doctor(options: DoctorOptions): Promise<number> {
-  if (options.github === true) return atGitHub(options);
-  const here = await checkout(options);
-  const blocked = here.some(one => one.level === 'fail' && NEEDED.has(one.check));
-  const seen = blocked ? null : await examined(options);
-  const there = seen === null ? [] : toldOf(seen);
-  const { found: github, line } = await shortlyAtGitHub(options);
+  if (options.github === true) return printGitHubChecks(options);
+  const here = await checkCheckout(options);
+  const blocked = here.some(one => one.level === 'fail' && BLOCKING_CHECKS.has(one.check));
+  const seen = blocked ? null : await examineAndFix(options);
+  const there = seen === null ? [] : machineChecks(seen);
+  const { found: github, line } = await gitHubSummary(options);
   const all = [...here, ...there, ...github];
   if (options.json === true) {
-    print([
+    printLines([
       JSON.stringify(
-        all.map(({ changes: _, ...one }: Told) => one),
+        all.map(({ changes: _, ...one }: DoctorCheck) => one),
         null,
         2,
       ),
@@ -72,10 +72,10 @@ async function doctor(options: DoctorOptions): Promise<number> {
   }
   const next = [...(seen === null ? [] : [...placeOfData(seen), ...fixable(seen)]), ...line];
   if (process.stdout.isTTY && options.details !== true)
-    print([checksScreen([...here, ...there], next, colourOfTerminal())]);
+    printLines([doctorScreen([...here, ...there], next, terminalColour())]);
   else
-    print([
-      ...[...checkLines(here), ...allWell(there), ...checkLines(there)],
+    printLines([
+      ...[...detailedCheckLines(here), ...passedCheckLines(there), ...detailedCheckLines(there)],
       ...['', checksSummary([...here, ...there]), ...next],
     ]);
   return exitCode(all);
@@ -84,63 +84,67 @@ async function doctor(options: DoctorOptions): Promise<number> {
 const placeOfData = ({ machines }: Examination): string[] => {
   const seen = new Map(machines.map(({ host, machine }) => [host.address, machine]));
   const hosts = machines.map(({ host }) => host);
-  return dataFolders(hosts, address => seen.get(address)).flatMap(text => wrapped(text, 0));
+  return describeDataFolders(hosts, address => seen.get(address)).flatMap(text => wrapText(text, 0));
 };
 
 function fixable(seen: Examination): string[] {
-  const lacking = lackingIn(seen);
+  const lacking = fixableProblems(seen);
   if (lacking.length === 0) return [];
   const count = new Set(lacking.map(({ found }) => found.name)).size;
-  const where = plural(hostsOf(lacking).length, 'machine');
+  const where = plural(hostsToPrepare(lacking).length, 'machine');
   return [`npm run doctor -- --fix   # prepares ${where}: ${plural(count, 'change')}, after one question`];
 }
 
 /** Examines the machines, and with `--fix` prepares them. */
-async function examined(options: DoctorOptions): Promise<Examination> {
-  const examiner = new Examiner(await prepareWithoutSql(await inputOf('status', options), process.env));
+async function examineAndFix(options: DoctorOptions): Promise<Examination> {
+  const examiner = new MachineExaminer(
+    await prepareRunWithoutSql(await verbInputFromOptions('status', options), process.env),
+  );
   try {
     const seen = await examiner.look();
     if (options.fix !== true) return seen;
-    if (lackingIn(seen).length === 0) process.stderr.write('There is nothing that --fix could do.\n');
+    if (fixableProblems(seen).length === 0) process.stderr.write('There is nothing that --fix could do.\n');
     return (await prepareMachines(examiner, seen, options)) ?? seen;
   } finally {
     await examiner.close();
   }
 }
 
-function toldOf({ machines, unreached }: Examination): Told[] {
-  // `checkout` already reports unknown host keys, once for all machines.
+function machineChecks({ machines, unreached }: Examination): DoctorCheck[] {
+  // `checkCheckout` already reports unknown host keys, once for all machines.
   const silent = [...unreached].filter(([, { problem }]) => problem.code !== 'E_HOST_KEY_UNKNOWN');
   return [
-    ...silent.map(([host, { problem }]): Told => {
+    ...silent.map(([host, { problem }]): DoctorCheck => {
       const { message: seen, hint: mend } = problem;
       return { host, check: 'reached over SSH', level: 'fail', seen, mend };
     }),
     ...machines.flatMap(({ host, found }) =>
-      found.map(one => ({ ...checked(host.address, one), ...(one.changes && { changes: one.changes }) })),
+      found.map(one => ({ ...toMachineCheck(host.address, one), ...(one.changes && { changes: one.changes }) })),
     ),
   ];
 }
 
 /** Prints the checks of the settings on GitHub, and the commands that make these settings. */
-async function atGitHub(options: DoctorOptions): Promise<number> {
+async function printGitHubChecks(options: DoctorOptions): Promise<number> {
   const environment = environmentOf(options);
-  const found = await lookedAtGitHub(options);
-  print(
-    options.json === true ? [JSON.stringify(found, null, 2)] : [...checkLines(found), '', ...gitHubSteps(environment)],
+  const found = await gitHubChecks(options);
+  printLines(
+    options.json === true
+      ? [JSON.stringify(found, null, 2)]
+      : [...detailedCheckLines(found), '', ...gitHubSetupSteps(environment)],
   );
   return exitCode(found);
 }
 
-const lookedAtGitHub = async (options: DoctorOptions): Promise<Checked[]> =>
-  checkGitHub(
+const gitHubChecks = async (options: DoctorOptions): Promise<MachineCheck[]> =>
+  checkGitHubSettings(
     { ...(await origin(options)), environment: environmentOf(options), password: await hasPassword(options) },
     process.env,
   );
 
 /** Returns at most one line about GitHub, because not everybody uses the workflows. */
-async function shortlyAtGitHub(options: DoctorOptions) {
-  const found = await lookedAtGitHub(options);
+async function gitHubSummary(options: DoctorOptions) {
+  const found = await gitHubChecks(options);
   const missing = found.filter(({ level }) => level === 'fail').length;
   const isThere = (await origin(options)).repository !== null;
   const more = 'npm run doctor -- --github';
@@ -152,29 +156,29 @@ async function shortlyAtGitHub(options: DoctorOptions) {
 
 /** Returns the environment that the workflows use for this cluster. */
 function environmentOf({ cluster }: TerminalOptions): string {
-  const folder = standsIn(dirname(resolve(cluster)))?.folder;
+  const folder = enclosingClusterFolder(dirname(resolve(cluster)))?.folder;
   return folder === undefined ? 'starrocks' : `starrocks-${folder}`;
 }
 
 async function origin({ cluster }: TerminalOptions) {
   const run = $({ cwd: dirname(resolve(cluster)), nothrow: true, quiet: true });
   const url = (await run`git remote get-url origin`).stdout;
-  return { repository: repositoryOf(url), host: await withoutAlias(url) };
+  return { repository: gitUrlRepository(url), host: await withoutAlias(url) };
 }
 
 /** Returns the host of a git URL, also where ~/.ssh/config has a name of its own for it, such as `github.com-work`. */
 async function withoutAlias(url: string): Promise<string | null> {
-  const host = hostOf(url);
+  const host = gitUrlHost(url);
   if (host === null || /^https?:/i.test(url)) return host;
   // `ssh -G` only prints the settings, and connects to nothing.
   const settings = (await $({ nothrow: true, quiet: true })`ssh -G -- ${host}`).stdout;
-  const real = hostOf(`ssh://${/^hostname (\S+)$/m.exec(settings)?.[1] ?? host}/`);
+  const real = gitUrlHost(`ssh://${/^hostname (\S+)$/m.exec(settings)?.[1] ?? host}/`);
   return real === 'github.com' || !host.includes('.') ? real : host;
 }
 
 /** False if generated/ cannot be read, which another check reports. */
 const hasPassword = (options: TerminalOptions): Promise<boolean> =>
-  readDesired(options.generated).then(
+  readDesiredState(options.generated).then(
     ({ cluster }) => cluster.password_env !== null,
     () => false,
   );

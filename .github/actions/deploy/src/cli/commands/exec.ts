@@ -1,18 +1,18 @@
 import { plural } from '#compiler/diagnostics/counted.ts';
 import { DeployError, type Problem } from '../../error.ts';
 import { runAttached, stopAttached } from '../../machine/attached.ts';
-import { addressRange } from '../../report/address-range.ts';
+import { addressRangeText } from '../../report/address-range.ts';
 import { mergeNotes, problemNote } from '../../report/note.ts';
 import { noteInLog } from '../../report/note-log.ts';
 import { visibleLine } from '../../safe-text/visible.ts';
-import type { Attached } from '../../ssh/connect.ts';
-import { quote } from '../../ssh/quote.ts';
-import type { Reach } from '../../ssh/reach.ts';
-import { containersOf } from '../../world/place.ts';
+import type { StreamedCommand } from '../../ssh/connect.ts';
+import { shellQuote } from '../../ssh/quote.ts';
+import type { ConnectionPool } from '../../ssh/reach.ts';
+import { allServicesOf } from '../../world/place.ts';
 import type { CommandDefinition } from '../command.ts';
-import { Lines, written } from '../named-lines.ts';
+import { LineSplitter, writeWithBackpressure } from '../named-lines.ts';
 import { ADDRESS_HELP, nonEmptyValue, OPTION, withAddressLoginOptions } from '../options.ts';
-import { machinesOf, ownReach, type SiteMachine, type SiteOptions } from '../site.ts';
+import { type ClusterAccessOptions, findTargetMachines, openUserPool, type TargetMachine } from '../site.ts';
 
 export const EXEC_COMMAND: CommandDefinition = {
   name: 'exec',
@@ -39,7 +39,7 @@ export const EXEC_COMMAND: CommandDefinition = {
   run: exec,
 };
 
-interface ExecOptions extends SiteOptions {
+interface ExecOptions extends ClusterAccessOptions {
   /** Run it in the container of this service. */
   readonly service?: string;
 }
@@ -53,12 +53,12 @@ type Outcome = number | null | Problem;
  * @returns the exit code: 0 if the command succeeded everywhere, else 1
  */
 async function exec(words: readonly string[], options: ExecOptions): Promise<number> {
-  const command = words.length === 1 ? (words[0] ?? '') : words.map(quote).join(' ');
-  const all = await machinesOf(options);
+  const command = words.length === 1 ? (words[0] ?? '') : words.map(shellQuote).join(' ');
+  const all = await findTargetMachines(options);
   const machines = options.service === undefined ? all : all.filter(machine => carries(machine, options.service ?? ''));
   if (machines.length === 0) throw nowhere(options.service);
-  const reach = await ownReach(options);
-  const running = new Set<Attached>();
+  const reach = await openUserPool(options);
+  const running = new Set<StreamedCommand>();
   const stop = () => {
     // A second Ctrl-C ends this program.
     process.stderr.write('The command is told to stop. Press Ctrl-C again to leave it alone.\n');
@@ -70,12 +70,14 @@ async function exec(words: readonly string[], options: ExecOptions): Promise<num
     const outcomes = await Promise.all(
       machines.map(async (machine): Promise<[string, Outcome]> => {
         const text =
-          options.service === undefined ? command : `docker exec ${quote(options.service)} sh -c ${quote(command)}`;
+          options.service === undefined
+            ? command
+            : `docker exec ${shellQuote(options.service)} sh -c ${shellQuote(command)}`;
         const name = machine.access.address.padEnd(columns);
         return [machine.access.address, await outcomeOn(machine, { reach, running, name, command: text })];
       }),
     );
-    process.stderr.write(summary(new Map(outcomes)));
+    process.stderr.write(summariseOutcomes(new Map(outcomes)));
     return outcomes.every(([, outcome]) => outcome === 0) ? 0 : 1;
   } finally {
     process.removeListener('SIGINT', stop);
@@ -83,28 +85,28 @@ async function exec(words: readonly string[], options: ExecOptions): Promise<num
   }
 }
 
-const carries = ({ host }: SiteMachine, service: string): boolean =>
-  host === null || containersOf(host).some(({ name }) => name === service);
+const carries = ({ host }: TargetMachine, service: string): boolean =>
+  host === null || allServicesOf(host).some(({ name }) => name === service);
 
 interface Task {
-  readonly reach: Reach;
-  readonly running: Set<Attached>;
+  readonly reach: ConnectionPool;
+  readonly running: Set<StreamedCommand>;
   readonly name: string;
   readonly command: string;
 }
 
-async function outcomeOn({ access }: SiteMachine, { reach, running, name, command }: Task): Promise<Outcome> {
-  const out = new Lines(line => written(process.stdout, `${name}  ${visibleLine(line)}\n`));
-  const err = new Lines(line => written(process.stderr, `${name}  ${visibleLine(line)}\n`));
+async function outcomeOn({ access }: TargetMachine, { reach, running, name, command }: Task): Promise<Outcome> {
+  const out = new LineSplitter(line => writeWithBackpressure(process.stdout, `${name}  ${visibleLine(line)}\n`));
+  const err = new LineSplitter(line => writeWithBackpressure(process.stderr, `${name}  ${visibleLine(line)}\n`));
   try {
-    const connection = await reach.to(access);
+    const connection = await reach.connect(access);
     const begun = await runAttached(
       connection,
       { command, sudo: access.sudo, life: 'free' },
       { stdout: out, stderr: err },
     );
     running.add(begun);
-    return await begun.over.finally(() => running.delete(begun));
+    return await begun.exitCode.finally(() => running.delete(begun));
   } catch (error) {
     if (error instanceof DeployError) return error.problem;
     throw error;
@@ -114,7 +116,7 @@ async function outcomeOn({ access }: SiteMachine, { reach, running, name, comman
 }
 
 /** Says where the command failed, and why, once for all machines with the same trouble. */
-export function summary(outcomes: ReadonlyMap<string, Outcome>): string {
+export function summariseOutcomes(outcomes: ReadonlyMap<string, Outcome>): string {
   const failed = [...outcomes].filter(([, outcome]) => outcome !== 0);
   if (failed.length === 0)
     return `The command succeeded on ${outcomes.size === 1 ? 'the machine' : `all ${outcomes.size} machines`}.\n`;
@@ -125,7 +127,7 @@ export function summary(outcomes: ReadonlyMap<string, Outcome>): string {
   return [
     `The command failed on ${failed.length} of ${plural(outcomes.size, 'machine')}:`,
     ...[...ends].map(
-      ([code, hosts]) => `${addressRange(hosts)}: ${code === null ? 'a signal ended it' : `exit code ${code}`}`,
+      ([code, hosts]) => `${addressRangeText(hosts)}: ${code === null ? 'a signal ended it' : `exit code ${code}`}`,
     ),
     ...mergeNotes(problems.map(problemNote)).map(note => noteInLog(note, 'never')),
     '',

@@ -1,10 +1,10 @@
-import { historyText } from '../../report/history-text.ts';
+import { auditRecordText } from '../../report/history-text.ts';
 import { problemText } from '../../report/problem-text.ts';
-import { readHistory } from '../../run/history.ts';
-import { prepareWithoutSql } from '../../run/start.ts';
+import { readRunHistory } from '../../run/history.ts';
+import { prepareRunWithoutSql } from '../../run/start.ts';
 import type { CommandDefinition } from '../command.ts';
 import { withReportOptions } from '../options.ts';
-import { inputOf, type TerminalOptions } from '../terminal-options.ts';
+import { type TerminalOptions, verbInputFromOptions } from '../terminal-options.ts';
 
 export const HISTORY_COMMAND: CommandDefinition = {
   name: 'history',
@@ -18,11 +18,11 @@ export const HISTORY_COMMAND: CommandDefinition = {
 
 /** The last runs that changed something, newest first. */
 async function history(options: TerminalOptions): Promise<number> {
-  const run = await prepareWithoutSql(await inputOf('status', options), process.env);
-  const { runs, unreached } = await readHistory(run);
+  const run = await prepareRunWithoutSql(await verbInputFromOptions('status', options), process.env);
+  const { runs, unreached } = await readRunHistory(run);
   for (const { problem } of unreached.values()) process.stderr.write(`${problemText(problem)}\n`);
   if (options.json === true) process.stdout.write(`${JSON.stringify(runs, null, 2)}\n`);
-  else process.stdout.write(`${runs.map(historyText).join('\n\n') || nothing(unreached.size)}\n`);
+  else process.stdout.write(`${runs.map(auditRecordText).join('\n\n') || nothing(unreached.size)}\n`);
   return unreached.size > 0 ? 1 : 0;
 }
 

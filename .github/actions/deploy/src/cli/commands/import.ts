@@ -1,22 +1,27 @@
 import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { Refusal } from '#compiler/command/finish.ts';
-import { type ImportOptions, importFiles, refuseExisting, writeImported } from '#compiler/command/import-command.ts';
+import { CompilerRefusal } from '#compiler/command/finish.ts';
+import {
+  type ImportOptions,
+  importFiles,
+  refuseExistingTarget,
+  writeImportedFile,
+} from '#compiler/command/import-command.ts';
 import { compile } from '#compiler/compile.ts';
 import { renderForTerminal } from '#compiler/diagnostics/terminal.ts';
 import { DeployError } from '../../error.ts';
-import { clusterYaml } from '../../look/cluster-yaml.ts';
+import { importRunningCluster } from '../../look/cluster-yaml.ts';
 import { fetchHostKey } from '../../ssh/fetch-host-key.ts';
-import { type KnownHosts, keysOf } from '../../ssh/known-hosts.ts';
+import { type KnownHosts, knownKeysOf } from '../../ssh/known-hosts.ts';
 import { addHostKeys } from '../add-host-keys.ts';
 import { canAsk } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
-import { LOOK_SECONDS } from '../first-look.ts';
-import { learnKeys } from '../learn-keys.ts';
+import { FIRST_CONTACT_TIMEOUT_S } from '../first-look.ts';
+import { scanAndConfirmHostKeys } from '../learn-keys.ts';
 import { withLookOptions } from '../options.ts';
-import { ownKnownHosts } from '../own-known-hosts.ts';
-import { colourOfTerminal } from '../terminal-options.ts';
-import { type LookOptions, lookAt } from './look.ts';
+import { readProjectAndUserKnownHosts } from '../own-known-hosts.ts';
+import { terminalColour } from '../terminal-options.ts';
+import { inspectCluster, type LookOptions } from './look.ts';
 
 export const IMPORT_COMMAND: CommandDefinition = {
   name: 'import',
@@ -55,32 +60,36 @@ async function importFrom(files: readonly string[], options: ImportFromOptions):
   const { from = '', ssh, sshUser: user, sshPort: port } = options;
   if (files.length > 0) throw refused('Name env files, or a running cluster with --from, and not both.');
   try {
-    refuseExisting(options);
+    refuseExistingTarget(options);
   } catch (error) {
-    throw error instanceof Refusal ? refused(error.message) : error;
+    throw error instanceof CompilerRefusal ? refused(error.message) : error;
   }
-  const { cluster, machines } = await lookAt(from, options, learntHosts);
-  const written = clusterYaml(cluster, machines, ssh ? { user, port } : null);
-  writeImported(written, options);
+  const { cluster, machines } = await inspectCluster(from, options, confirmUnknownHostKeys);
+  const written = importRunningCluster(cluster, machines, ssh ? { user, port } : null);
+  writeImportedFile(written, options);
   const { text } = written;
   // A cluster may run with settings that the compiler warns of, and the person should know before the next step.
   const { diagnostics } = compile({ file: options.out, text, previous: null });
-  if (diagnostics.length > 0) process.stderr.write(`\n${renderForTerminal(diagnostics, text, colourOfTerminal())}`);
+  if (diagnostics.length > 0) process.stderr.write(`\n${renderForTerminal(diagnostics, text, terminalColour())}`);
   return 0;
 }
 
 /** Asks the person to confirm unknown host keys. `trust` cannot do that yet, because it needs a cluster.yaml. */
-async function learntHosts(addresses: readonly string[], options: LookOptions): Promise<KnownHosts> {
+async function confirmUnknownHostKeys(addresses: readonly string[], options: LookOptions): Promise<KnownHosts> {
   const { knownHosts: file, sshPort: port } = options;
-  const known = await ownKnownHosts(file);
-  const unknown = addresses.filter(host => keysOf(known, host, port).keys.length === 0);
+  const known = await readProjectAndUserKnownHosts(file);
+  const unknown = addresses.filter(host => knownKeysOf(known, host, port).keys.length === 0);
   if (unknown.length === 0 || !canAsk()) return known;
   const places = unknown.map(host => ({ host, port }));
-  const { keys, said } = await learnKeys(places, place => fetchHostKey(place, LOOK_SECONDS), {});
+  const { keys, said } = await scanAndConfirmHostKeys(
+    places,
+    place => fetchHostKey(place, FIRST_CONTACT_TIMEOUT_S),
+    {},
+  );
   if (said !== 'yes' || keys.length === 0) return known;
   await mkdir(dirname(file), { recursive: true });
   await addHostKeys(file, keys);
-  return ownKnownHosts(file);
+  return readProjectAndUserKnownHosts(file);
 }
 
 const refused = (message: string): DeployError =>

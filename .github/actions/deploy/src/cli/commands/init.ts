@@ -1,29 +1,29 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { $ } from 'zx/core';
-import { writeWhole } from '#compiler/command/write-whole.ts';
+import { writeFileAtomically } from '#compiler/command/write-whole.ts';
 import { compile } from '#compiler/compile.ts';
 import { plural } from '#compiler/diagnostics/counted.ts';
 import { renderForTerminal } from '#compiler/diagnostics/terminal.ts';
 import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError } from '../../error.ts';
-import { clusterYaml, ownFiles, vsCodeFiles } from '../../install/own-files.ts';
-import { ownOrigin, ownProgram, ownRelease } from '../../install/own-program.ts';
-import { ORIGIN, originText, PROGRAM } from '../../install/program-files.ts';
-import { readIfThere } from '../../install/read-if-there.ts';
-import type { Files } from '../../install/release.ts';
-import { NO_ORIGIN } from '../../install/repository-update.ts';
-import { KNOWN_HOSTS } from '../../repository/known-hosts-file.ts';
-import { visible } from '../../safe-text/visible.ts';
-import { quote } from '../../ssh/quote.ts';
-import { addCluster, type InitOptions } from '../add-cluster.ts';
+import { newClusterYaml, ownerFiles, vsCodeFiles } from '../../install/own-files.ts';
+import { runningProgramOrigin, runningProgramPath, runningRelease } from '../../install/own-program.ts';
+import { ORIGIN_PATH, originFileText, PROGRAM_PATH } from '../../install/program-files.ts';
+import { readBytesIfExists } from '../../install/read-if-there.ts';
+import type { TextsByPath } from '../../install/release.ts';
+import { NO_ORIGIN_HINT } from '../../install/repository-update.ts';
+import { KNOWN_HOSTS_FILE } from '../../repository/known-hosts-file.ts';
+import { visibleText } from '../../safe-text/visible.ts';
+import { shellQuote } from '../../ssh/quote.ts';
+import { addClusterToRepository, type InitOptions } from '../add-cluster.ts';
 import { addHostKeys } from '../add-host-keys.ts';
-import { mayWrite } from '../ask.ts';
+import { confirmWriting } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
-import { newCluster } from '../new-cluster.ts';
+import { askForNewCluster } from '../new-cluster.ts';
 import { nonEmptyValue } from '../options.ts';
-import { print } from '../say.ts';
-import { colourOfTerminal } from '../terminal-options.ts';
+import { printLine } from '../say.ts';
+import { terminalColour } from '../terminal-options.ts';
 
 export const INIT_COMMAND: CommandDefinition = {
   name: 'init',
@@ -45,50 +45,50 @@ export const INIT_COMMAND: CommandDefinition = {
       .option('--dry-run', 'show what would be written')
       .option('--yes', 'do not ask before writing'),
   run: (folder: string, options: InitOptions) =>
-    options.cluster === undefined ? init(folder, options) : addCluster(folder, options.cluster, options),
+    options.cluster === undefined ? init(folder, options) : addClusterToRepository(folder, options.cluster, options),
 };
 
 const CLUSTER = 'cluster.yaml';
 
 /** Writes a repository for one cluster. Keeps a cluster.yaml that is there, and writes over no other file. */
 async function init(folder: string, options: InitOptions): Promise<number> {
-  const { action, workflows } = ownRelease();
-  const own = readIfThere(join(folder, CLUSTER));
+  const { action, workflows } = runningRelease();
+  const own = readBytesIfExists(join(folder, CLUSTER));
   const isEmpty = !existsSync(folder) || readdirSync(folder).length === 0;
-  const described = own === null ? await newCluster(options, folder) : null;
-  const text = described === null ? decodeText(own ?? Buffer.of()) : clusterYaml(described.cluster);
-  const origin = await ownOrigin();
-  const files: Files = new Map([
-    ...ownFiles(nameOf(text)),
+  const described = own === null ? await askForNewCluster(options, folder) : null;
+  const text = described === null ? decodeText(own ?? Buffer.of()) : newClusterYaml(described.cluster);
+  const origin = await runningProgramOrigin();
+  const files: TextsByPath = new Map([
+    ...ownerFiles(nameOf(text)),
     // VS Code and the editors that were made from it set this in their terminals.
     ...(process.env['TERM_PROGRAM'] === 'vscode' ? vsCodeFiles() : []),
     ...Object.entries(workflows),
     ...Object.entries(action),
-    [PROGRAM, readFileSync(ownProgram(), 'utf8')],
-    ...(origin === null ? [] : [[ORIGIN, originText(origin)] as const]),
+    [PROGRAM_PATH, readFileSync(runningProgramPath(), 'utf8')],
+    ...(origin === null ? [] : [[ORIGIN_PATH, originFileText(origin)] as const]),
   ]);
-  const missing = [...(own === null ? [[CLUSTER, text] as const] : []), ...notThere(folder, files)];
+  const missing = [...(own === null ? [[CLUSTER, text] as const] : []), ...missingFiles(folder, files)];
   if (missing.length === 0) {
-    print(`${visible(resolve(folder))} has all files already.`);
+    printLine(`${visibleText(resolve(folder))} has all files already.`);
     return 0;
   }
   await warnBelowTop(folder);
-  if (own !== null) print(`${CLUSTER} is there and stays as it is.`);
+  if (own !== null) printLine(`${CLUSTER} is there and stays as it is.`);
   const bytes = missing.reduce((sum, [, wanted]) => sum + Buffer.byteLength(wanted), 0);
   if (options.dryRun === true) {
-    print(`New files in ${visible(resolve(folder))}:`);
-    for (const [path, wanted] of missing) print(`  ${size(Buffer.byteLength(wanted)).padStart(8)}  ${path}`);
+    printLine(`New files in ${visibleText(resolve(folder))}:`);
+    for (const [path, wanted] of missing) printLine(`  ${size(Buffer.byteLength(wanted)).padStart(8)}  ${path}`);
     return 0;
   }
-  if (own === null) print(`\n${text.slice(text.indexOf('\ncluster:') + 1)}`);
+  if (own === null) printLine(`\n${text.slice(text.indexOf('\ncluster:') + 1)}`);
   const what = `${CLUSTER}, which is yours, the workflows, and this program with its manuals (${size(bytes)})`;
-  print(`${visible(resolve(folder))} gets ${plural(missing.length, 'file')}: ${what}.`);
-  if (!(await mayWrite(options, 'Write them?', isEmpty ? 'yes' : 'no'))) return 1;
-  for (const [path, wanted] of missing) writeWhole(join(folder, path), wanted);
+  printLine(`${visibleText(resolve(folder))} gets ${plural(missing.length, 'file')}: ${what}.`);
+  if (!(await confirmWriting(options, 'Write them?', isEmpty ? 'yes' : 'no'))) return 1;
+  for (const [path, wanted] of missing) writeFileAtomically(join(folder, path), wanted);
   const { hostKeys = [] } = described ?? {};
-  if (hostKeys.length > 0) await addHostKeys(join(folder, KNOWN_HOSTS), hostKeys);
-  print(next(folder));
-  if (origin === null && readIfThere(join(folder, ORIGIN)) === null) print(`\n${NO_ORIGIN}`);
+  if (hostKeys.length > 0) await addHostKeys(join(folder, KNOWN_HOSTS_FILE), hostKeys);
+  printLine(nextSteps(folder));
+  if (origin === null && readBytesIfExists(join(folder, ORIGIN_PATH)) === null) printLine(`\n${NO_ORIGIN_HINT}`);
   return 0;
 }
 
@@ -96,13 +96,13 @@ const size = (bytes: number): string =>
   bytes < 1000 ? `${bytes} B` : bytes < 1e6 ? `${Math.round(bytes / 1000)} kB` : `${(bytes / 1e6).toFixed(1)} MB`;
 
 /** @throws DeployError E_IN_THE_WAY if one of the files is there with another text */
-function notThere(folder: string, files: Files): (readonly [string, string])[] {
-  const found = [...files].map(([path, text]) => ({ path, text, there: readIfThere(join(folder, path)) }));
+function missingFiles(folder: string, files: TextsByPath): (readonly [string, string])[] {
+  const found = [...files].map(([path, text]) => ({ path, text, there: readBytesIfExists(join(folder, path)) }));
   const inTheWay = found.filter(({ text, there }) => there !== null && there.toString() !== text);
   if (inTheWay.length > 0)
     throw new DeployError({
       code: 'E_IN_THE_WAY',
-      message: `${inTheWay.map(({ path }) => visible(join(folder, path))).join(', ')} would be written over. Nothing was written.`,
+      message: `${inTheWay.map(({ path }) => visibleText(join(folder, path))).join(', ')} would be written over. Nothing was written.`,
       hint: 'Choose an empty folder: starrocks-ha init FOLDER. To get a newer release of this program, run `npm run update`.',
     });
   return found.filter(({ there }) => there === null).map(({ path, text }) => [path, text]);
@@ -112,7 +112,7 @@ function notThere(folder: string, files: Files): (readonly [string, string])[] {
 function nameOf(text: string): string {
   const { clusterJson, diagnostics } = compile({ file: CLUSTER, text, previous: null });
   if (clusterJson !== null) return clusterJson.cluster;
-  process.stderr.write(renderForTerminal(diagnostics, text, colourOfTerminal()));
+  process.stderr.write(renderForTerminal(diagnostics, text, terminalColour()));
   throw new DeployError({
     code: 'E_CLUSTER_FILE',
     message: `${CLUSTER} has errors. Nothing was written.`,
@@ -128,7 +128,7 @@ async function warnBelowTop(folder: string): Promise<void> {
     );
 }
 
-const next = (folder: string): string =>
+const nextSteps = (folder: string): string =>
   `
 Next:
-${resolve(folder) === process.cwd() ? '' : `  cd ${/^[\w./-]+$/.test(folder) ? folder : quote(folder)}\n`}  npm run deploy   # prepares the machines, shows the plan, and asks before each`;
+${resolve(folder) === process.cwd() ? '' : `  cd ${/^[\w./-]+$/.test(folder) ? folder : shellQuote(folder)}\n`}  npm run deploy   # prepares the machines, shows the plan, and asks before each`;

@@ -2,13 +2,13 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Option } from 'commander';
 import { DeployError } from '../../error.ts';
-import { json } from '../../report/json.ts';
+import { reportJson } from '../../report/json.ts';
 import { problemText } from '../../report/problem-text.ts';
-import { verdict } from '../../report/verdict.ts';
-import { visible, visibleLine } from '../../safe-text/visible.ts';
+import { runVerdict } from '../../report/verdict.ts';
+import { visibleLine, visibleText } from '../../safe-text/visible.ts';
 import { type FollowOptions, followLogs } from '../follow-logs.ts';
 import { ADDRESS_HELP, nonEmptyValue, withAddressLoginOptions, withReportOptions } from '../options.ts';
-import { exitCode, reportInTerminal, type TerminalOptions } from '../terminal-options.ts';
+import { exitCodeOfReport, runWithProgress, type TerminalOptions } from '../terminal-options.ts';
 import { verbCommand } from '../verb-command.ts';
 
 export const LOGS_COMMAND = verbCommand('logs', {
@@ -41,8 +41,8 @@ async function logs(options: LogsOptions): Promise<number> {
   // Without cluster.yaml, only the running nodes say where their logs are.
   if (options.follow === true || options.address !== undefined) return followLogs(options);
   const wanted = options.grep?.toLowerCase() ?? '';
-  const report = await reportInTerminal('logs', options);
-  if (options.json === true) process.stdout.write(json(report));
+  const report = await runWithProgress('logs', options);
+  if (options.json === true) process.stdout.write(reportJson(report));
   for (const { name, text: whole } of report.logs) {
     const text = whole
       .split('\n')
@@ -58,8 +58,8 @@ async function logs(options: LogsOptions): Promise<number> {
   }
   // Problems go to standard error, because a program may read the logs.
   for (const problem of report.problems) process.stderr.write(`${problemText(problem)}\n`);
-  process.stderr.write(`${visible(verdict(report))}\n`);
-  return exitCode(report);
+  process.stderr.write(`${visibleText(runVerdict(report))}\n`);
+  return exitCodeOfReport(report);
 }
 
 async function write(folder: string, name: string, text: string): Promise<void> {

@@ -1,23 +1,23 @@
 import { Option } from 'commander';
-import { capital } from '#compiler/diagnostics/capital.ts';
+import { capitalize } from '#compiler/diagnostics/capital.ts';
 import { plural } from '#compiler/diagnostics/counted.ts';
 import { DeployError } from '../../error.ts';
-import { type Assessment, assess } from '../../look/assessment.ts';
-import { page } from '../../look/page.ts';
+import { assessCluster, type ClusterAssessment } from '../../look/assessment.ts';
+import { assessmentPage } from '../../look/page.ts';
 import { inventoryMachines } from '../../machine/inventory-machines.ts';
-import type { MachinesSeen, RunningNode } from '../../machine/machine-seen.ts';
+import type { InventoryByAddress, RunningNode } from '../../machine/machine-seen.ts';
 import type { KnownHosts } from '../../ssh/known-hosts.ts';
-import type { ClusterSeen } from '../../starrocks/cluster-seen.ts';
-import { LIMITS, surveyCluster } from '../../starrocks/survey.ts';
+import type { ClusterSurvey } from '../../starrocks/cluster-seen.ts';
+import { SURVEY_LIMITS, surveyCluster } from '../../starrocks/survey.ts';
 import { unknown } from '../../world/world.ts';
 import type { CommandDefinition } from '../command.ts';
-import { feAddress } from '../fe-address.ts';
+import { parseFeAddress } from '../fe-address.ts';
 import { withLookOptions } from '../options.ts';
-import { ownKeys } from '../own-keys.ts';
-import { ownKnownHosts } from '../own-known-hosts.ts';
+import { loadUserKeys } from '../own-keys.ts';
+import { readProjectAndUserKnownHosts } from '../own-known-hosts.ts';
 import { runInTerminal } from '../run-in-terminal.ts';
-import { withPassword } from '../starrocks-login.ts';
-import { colourOfTerminal, type TerminalOptions } from '../terminal-options.ts';
+import { withPasswordPrompt } from '../starrocks-login.ts';
+import { type TerminalOptions, terminalColour } from '../terminal-options.ts';
 
 export const LOOK_COMMAND: CommandDefinition = {
   name: 'look',
@@ -55,9 +55,9 @@ export interface LookOptions {
   readonly json?: boolean;
 }
 
-export interface Looked {
-  readonly cluster: ClusterSeen;
-  readonly machines: MachinesSeen;
+export interface InspectedCluster {
+  readonly cluster: ClusterSurvey;
+  readonly machines: InventoryByAddress;
 }
 
 /**
@@ -65,24 +65,28 @@ export interface Looked {
  * @returns the exit code: 0 if everything runs, 2 if something does not
  */
 async function look(address: string, options: LookOptions): Promise<number> {
-  const { cluster, machines } = await lookAt(address, options);
-  const assessment = assess(cluster, machines);
+  const { cluster, machines } = await inspectCluster(address, options);
+  const assessment = assessCluster(cluster, machines);
   process.stdout.write(
-    options.json === true ? `${JSON.stringify(assessment, null, 2)}\n` : page(assessment, colourOfTerminal()),
+    options.json === true ? `${JSON.stringify(assessment, null, 2)}\n` : assessmentPage(assessment, terminalColour()),
   );
   return exitCode(assessment);
 }
 
-const exitCode = ({ findings }: Assessment): number => (findings.some(({ level }) => level === 'bad') ? 2 : 0);
+const exitCode = ({ findings }: ClusterAssessment): number => (findings.some(({ level }) => level === 'bad') ? 2 : 0);
 
 /**
  * Asks one FE for the cluster, and then each machine over SSH.
  * @param known returns the host keys of these machines
  */
-export async function lookAt(address: string, options: LookOptions, known = knownToAll): Promise<Looked> {
-  const where = { ...feAddress(address), user: options.user };
-  say(`Asking ${where.host} for the cluster, for at most ${LIMITS.time / 1000} s …`);
-  const cluster = await withPassword(where, access => surveyCluster(access)).catch(async error => {
+export async function inspectCluster(
+  address: string,
+  options: LookOptions,
+  known = defaultKnownHosts,
+): Promise<InspectedCluster> {
+  const where = { ...parseFeAddress(address), user: options.user };
+  printProgress(`Asking ${where.host} for the cluster, for at most ${SURVEY_LIMITS.time / 1000} s …`);
+  const cluster = await withPasswordPrompt(where, access => surveyCluster(access)).catch(async error => {
     throw (await withoutLeader(error, where.host, options, known)) ?? error;
   });
   const { frontends, backends, compute_nodes } = cluster;
@@ -95,17 +99,17 @@ async function withoutLeader(
   error: unknown,
   host: string,
   options: LookOptions,
-  known: typeof knownToAll,
+  known: typeof defaultKnownHosts,
 ): Promise<DeployError | null> {
   if (!(error instanceof DeployError) || error.problem.code !== 'E_PORT_CLOSED' || !options.ssh) return null;
   const seen = (await overSsh([host], options, known))[host];
   return seen?.known !== true || seen.value.nodes.length === 0
     ? null
-    : new DeployError({ ...error.problem, ...nodesWithoutFe(host, seen.value.nodes) });
+    : new DeployError({ ...error.problem, ...explainNodesWithoutFe(host, seen.value.nodes) });
 }
 
 /** Names the nodes, another FE to ask, and how to stop them if they are no members any more. */
-export function nodesWithoutFe(
+export function explainNodesWithoutFe(
   host: string,
   nodes: readonly (Pick<RunningNode, 'kind' | 'env'> & { readonly container: { readonly name: string } | null })[],
 ): { readonly message: string; readonly hint: string } {
@@ -116,25 +120,25 @@ export function nodesWithoutFe(
   const names = nodes.flatMap(({ container }) => container?.name ?? []).join(' ');
   const stop = names === '' ? 'stop them there' : `run \`docker rm -f ${names}\` there`;
   return {
-    message: `${capital(kinds)} ${nodes.length === 1 ? 'runs' : 'run'} on ${host}, but no FE answers there.`,
+    message: `${capitalize(kinds)} ${nodes.length === 1 ? 'runs' : 'run'} on ${host}, but no FE answers there.`,
     hint: `Look at the cluster from another FE: \`npm run look -- ${first ?? 'ADDRESS'}\`. If ${host} is not on that page, it has left the cluster: ${stop}.`,
   };
 }
 
-const knownToAll = (_addresses: readonly string[], { knownHosts }: LookOptions): Promise<KnownHosts> =>
-  ownKnownHosts(knownHosts);
+const defaultKnownHosts = (_addresses: readonly string[], { knownHosts }: LookOptions): Promise<KnownHosts> =>
+  readProjectAndUserKnownHosts(knownHosts);
 
 /** Without a key, or with an unreadable known_hosts file, every machine stays unknown for that reason. */
 async function overSsh(
   addresses: readonly string[],
   options: LookOptions,
-  knownTo: typeof knownToAll,
-): Promise<MachinesSeen> {
+  knownTo: typeof defaultKnownHosts,
+): Promise<InventoryByAddress> {
   const { sshUser: user, sshPort: port, identity } = options;
   try {
-    const credentials = await ownKeys(identity);
+    const credentials = await loadUserKeys(identity);
     const known = await knownTo(addresses, options);
-    say(`Asking ${plural(addresses.length, 'machine')} over SSH …`);
+    printProgress(`Asking ${plural(addresses.length, 'machine')} over SSH …`);
     return await inventoryMachines(addresses, { user, port, credentials, knownHosts: known });
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
@@ -144,6 +148,6 @@ async function overSsh(
 }
 
 /** Shows progress in a terminal, so that a slow cluster does not look like a hang. */
-function say(text: string): void {
+function printProgress(text: string): void {
   if (process.stderr.isTTY) process.stderr.write(`${text}\n`);
 }

@@ -1,27 +1,32 @@
 import { copyFileSync, existsSync, lstatSync, readFileSync, rmSync } from 'node:fs';
 import { $ } from 'zx/core';
-import { confIn } from '#compiler/command/compiled-folder.ts';
+import { readCompiledConf } from '#compiler/command/compiled-folder.ts';
 import { findClusters } from '#compiler/command/find-clusters.ts';
-import { writeWhole } from '#compiler/command/write-whole.ts';
+import { writeFileAtomically } from '#compiler/command/write-whole.ts';
 import { compile } from '#compiler/compile.ts';
 import { plural } from '#compiler/diagnostics/counted.ts';
 import { renderForTerminal } from '#compiler/diagnostics/terminal.ts';
 import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError } from '../../error.ts';
 import { type Migration, planMigration } from '../../install/migration.ts';
-import { ownFiles, vsCodeFiles } from '../../install/own-files.ts';
-import { ownOrigin, ownProgram, ownRelease } from '../../install/own-program.ts';
-import { ORIGIN, originText, PROGRAM, SCHEMA } from '../../install/program-files.ts';
-import { readIfThere } from '../../install/read-if-there.ts';
-import type { Files } from '../../install/release.ts';
-import { compileWith, isFromTemplate, NO_ORIGIN, reviewWith } from '../../install/repository-update.ts';
-import { type Copied, template } from '../../install/template.ts';
+import { ownerFiles, vsCodeFiles } from '../../install/own-files.ts';
+import { runningProgramOrigin, runningProgramPath, runningRelease } from '../../install/own-program.ts';
+import { ORIGIN_PATH, originFileText, PROGRAM_PATH, SCHEMA_PATH } from '../../install/program-files.ts';
+import { readBytesIfExists } from '../../install/read-if-there.ts';
+import type { TextsByPath } from '../../install/release.ts';
+import {
+  compileWithProgram,
+  isFromTemplate,
+  NO_ORIGIN_HINT,
+  reviewWithProgram,
+} from '../../install/repository-update.ts';
+import { type TemplateCommit, templateFiles } from '../../install/template.ts';
 import { workflowPatch } from '../../install/update-plan.ts';
-import { visible } from '../../safe-text/visible.ts';
-import { mayWrite } from '../ask.ts';
+import { visibleText } from '../../safe-text/visible.ts';
+import { confirmWriting } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
-import { print } from '../say.ts';
-import { colourOfTerminal } from '../terminal-options.ts';
+import { printLine } from '../say.ts';
+import { terminalColour } from '../terminal-options.ts';
 
 export const MIGRATE_COMMAND: CommandDefinition = {
   name: 'migrate',
@@ -37,7 +42,7 @@ interface MigrateOptions {
 }
 
 const quiet = $({ quiet: true, nothrow: true });
-const textOf = (path: string): string | null => readIfThere(path)?.toString() ?? null;
+const textOf = (path: string): string | null => readBytesIfExists(path)?.toString() ?? null;
 const lines = (text: string): string[] => text.split('\0').filter(line => line !== '');
 
 /**
@@ -45,25 +50,25 @@ const lines = (text: string): string[] => text.split('\0').filter(line => line !
  * added or changed. It commits nothing, so that `git diff` shows the result and `git restore` takes it back.
  */
 async function migrate(options: MigrateOptions): Promise<number> {
-  const release = ownRelease();
+  const release = runningRelease();
   await checkRepository();
-  const wanted = new Map([...ownFiles(checkClusters()), ...vsCodeFiles(), ...Object.entries(release.workflows)]);
+  const wanted = new Map([...ownerFiles(checkClusters()), ...vsCodeFiles(), ...Object.entries(release.workflows)]);
   const there = await trackedFiles();
   const plan = planMigration({
     there,
-    template: template(await copiedByGitHub()),
+    template: templateFiles(await copiedByGitHub()),
     wanted,
     action: new Map(Object.entries(release.action)),
     deleted: await deletedOf([...wanted.keys()].filter(path => !there.has(path))),
   });
-  print(overview(plan, there));
+  printLine(overview(plan, there));
   if (options.dryRun === true) return 2;
-  if (!(await mayWrite(options, 'Do this?'))) return 1;
+  if (!(await confirmWriting(options, 'Do this?'))) return 1;
   await apply(plan);
-  print(`\n${(await compileWith(PROGRAM, '.')).trimEnd()}\n`);
-  const { said, refused } = await reviewWith(PROGRAM);
-  print(said);
-  print('\nNothing is committed or deployed yet. Look at it, then: git add --all && git commit');
+  printLine(`\n${(await compileWithProgram(PROGRAM_PATH, '.')).trimEnd()}\n`);
+  const { said, refused } = await reviewWithProgram(PROGRAM_PATH);
+  printLine(said);
+  printLine('\nNothing is committed or deployed yet. Look at it, then: git add --all && git commit');
   return refused ? 1 : 0;
 }
 
@@ -93,10 +98,15 @@ function checkClusters(): string {
   const names = findClusters('.').map(({ file, generated }) => {
     const bytes = readFileSync(file);
     const previous = textOf(`${generated}/cluster.json`);
-    const { clusterJson, diagnostics } = compile({ file, text: bytes, previous, conf: () => confIn(generated) });
+    const { clusterJson, diagnostics } = compile({
+      file,
+      text: bytes,
+      previous,
+      conf: () => readCompiledConf(generated),
+    });
     if (clusterJson !== null) return clusterJson.cluster;
     const errors = diagnostics.filter(({ severity }) => severity === 'error');
-    process.stderr.write(`${renderForTerminal(errors, decodeText(bytes), colourOfTerminal())}\n`);
+    process.stderr.write(`${renderForTerminal(errors, decodeText(bytes), terminalColour())}\n`);
     return null;
   });
   const [first] = names;
@@ -109,7 +119,7 @@ function checkClusters(): string {
   });
 }
 
-async function trackedFiles(): Promise<Files> {
+async function trackedFiles(): Promise<TextsByPath> {
   const paths = lines((await quiet`git ls-files -z`).stdout);
   return new Map(
     paths.flatMap(path =>
@@ -132,7 +142,7 @@ async function deletedOf(paths: readonly string[]): Promise<Set<string>> {
  * Reads the commit that **Use this template** makes. GitHub is its committer, so it holds the template and nothing else,
  * also a state of it that was no release.
  */
-async function copiedByGitHub(): Promise<Copied | null> {
+async function copiedByGitHub(): Promise<TemplateCommit | null> {
   const { stdout } = await quiet`git log --max-parents=0 --format=${'%H %ce %s'} HEAD`;
   const commit = /^(\w+) noreply@\S+ Initial commit$/m.exec(stdout)?.[1];
   if (commit === undefined) return null;
@@ -147,9 +157,9 @@ async function copiedByGitHub(): Promise<Copied | null> {
   };
 }
 
-function overview({ remove, write, aside, workflows, stay, lost }: Migration, there: Files): string {
+function overview({ remove, write, aside, workflows, stay, lost }: Migration, there: TextsByPath): string {
   const list = (title: string, all: readonly string[]): string[] =>
-    all.length === 0 ? [] : ['', title, ...all.map(one => `  ${visible(one)}`)];
+    all.length === 0 ? [] : ['', title, ...all.map(one => `  ${visibleText(one)}`)];
   return [
     `Removes ${plural(remove.length, 'file')} of the template, which nobody has changed. Git keeps them.`,
     `Writes the program, its manuals, and ${[...write.keys()].filter(path => !path.startsWith('.github/actions/')).join(', ')}.`,
@@ -167,30 +177,30 @@ function overview({ remove, write, aside, workflows, stay, lost }: Migration, th
       `${path} was changed here, so it stays. These lines differ from those of this release:`,
       ...workflowPatch({ path, from: there.get(path) ?? '', to })
         .split('\n')
-        .map(visible),
+        .map(visibleText),
     ]),
   ].join('\n');
 }
 
 async function apply({ remove, write, aside }: Migration): Promise<void> {
-  const program = readFileSync(ownProgram(), 'utf8');
+  const program = readFileSync(runningProgramPath(), 'utf8');
   for (const path of aside) copyFileSync(path, `${path}.orig`);
   for (const path of remove) rmSync(path);
   await quiet`find compiler test .ci .github -type d -empty -delete`;
-  for (const [path, text] of write) writeWhole(path, text);
-  writeWhole(PROGRAM, program);
-  const origin = await ownOrigin();
-  if (origin !== null) writeWhole(ORIGIN, originText(origin));
-  else print(`\n${NO_ORIGIN}`);
+  for (const [path, text] of write) writeFileAtomically(path, text);
+  writeFileAtomically(PROGRAM_PATH, program);
+  const origin = await runningProgramOrigin();
+  if (origin !== null) writeFileAtomically(ORIGIN_PATH, originFileText(origin));
+  else printLine(`\n${NO_ORIGIN_HINT}`);
   for (const path of [...findClusters('.').map(({ file }) => file), '.vscode/settings.json']) moveSchema(path);
   await lockPackages();
 }
 
 /** Changes only the path in comments and settings for editors. */
 function moveSchema(path: string): void {
-  const text = readIfThere(path)?.toString('latin1') ?? '';
-  const moved = text.replaceAll('compiler/cluster.schema.json', SCHEMA);
-  if (moved !== text) writeWhole(path, Buffer.from(moved, 'latin1'));
+  const text = readBytesIfExists(path)?.toString('latin1') ?? '';
+  const moved = text.replaceAll('compiler/cluster.schema.json', SCHEMA_PATH);
+  if (moved !== text) writeFileAtomically(path, Buffer.from(moved, 'latin1'));
 }
 
 /** Brings package-lock.json in step with package.json, so that `npm ci` works. npm asks its registry only for new packages. */
@@ -202,5 +212,5 @@ async function lockPackages(): Promise<void> {
   const locked =
     await npm`npm install --package-lock-only --prefer-offline --ignore-scripts --fetch-retries=0 --fetch-timeout=20000 --no-audit --no-fund`;
   if (locked.exitCode === 0) return;
-  print('\npackage-lock.json lacks packages that package.json names, and npm could not get them. Run: npm install');
+  printLine('\npackage-lock.json lacks packages that package.json names, and npm could not get them. Run: npm install');
 }

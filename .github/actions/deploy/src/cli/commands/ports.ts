@@ -2,13 +2,13 @@ import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { plural } from '#compiler/diagnostics/counted.ts';
 import { DeployError } from '../../error.ts';
 import { problemText } from '../../report/problem-text.ts';
-import { readDesired } from '../../repository/desired.ts';
-import { checkFreshness } from '../../repository/freshness.ts';
+import { readDesiredState } from '../../repository/desired.ts';
+import { assertGeneratedIsFresh } from '../../repository/freshness.ts';
 import type { CommandDefinition } from '../command.ts';
-import { freePorts } from '../free-ports.ts';
-import { type Deployed, type Occupied, occupied } from '../occupied.ts';
+import { chooseFreePorts } from '../free-ports.ts';
+import { type DeployedMachinePorts, type NewMachinePorts, readTakenPorts } from '../occupied.ts';
 import { OPTION } from '../options.ts';
-import { ownReach } from '../site.ts';
+import { openUserPool } from '../site.ts';
 import { writePorts } from '../write-ports.ts';
 
 export const PORTS_COMMAND: CommandDefinition = {
@@ -41,12 +41,12 @@ interface PortsOptions {
  * ports per host, FE ports for all FEs alike.
  */
 async function ports(options: PortsOptions): Promise<number> {
-  const { cluster } = await readDesired(options.generated);
-  await checkFreshness(options.cluster, options.generated);
-  const reach = await ownReach(options, cluster.timeouts.ssh);
-  const ask = async (host: CompiledHost): Promise<Occupied | Deployed> => {
+  const { cluster } = await readDesiredState(options.generated);
+  await assertGeneratedIsFresh(options.cluster, options.generated);
+  const reach = await openUserPool(options, cluster.timeouts.ssh);
+  const ask = async (host: CompiledHost): Promise<NewMachinePorts | DeployedMachinePorts> => {
     try {
-      return await occupied(host, cluster, await reach.to({ ...host.ssh, address: host.address }));
+      return await readTakenPorts(host, cluster, await reach.connect({ ...host.ssh, address: host.address }));
     } catch (error) {
       if (error instanceof DeployError) return { problems: [error.problem] };
       throw error;
@@ -59,7 +59,7 @@ async function ports(options: PortsOptions): Promise<number> {
   for (const problem of problems) process.stderr.write(`${problemText(problem)}\n`);
   const code = problems.length > 0 ? 1 : 0;
   const fresh = asked.flatMap(one => ('taken' in one ? [one] : []));
-  const wanted = freePorts(cluster, fresh);
+  const wanted = chooseFreePorts(cluster, fresh);
   const found =
     Object.keys(wanted.fe).length + wanted.be.length > 0
       ? await writePorts(options, wanted, cluster)

@@ -2,7 +2,7 @@
 
 import { nonEmptyValue } from '../options.ts';
 import { printReport, runInTerminal } from '../run-in-terminal.ts';
-import { exitCode, reportInTerminal, type TerminalOptions } from '../terminal-options.ts';
+import { exitCodeOfReport, runWithProgress, type TerminalOptions } from '../terminal-options.ts';
 import { verbCommand, withChangeOptions } from '../verb-command.ts';
 
 export const RESTART_COMMAND = verbCommand('restart', { group: 'byHand' });
@@ -29,9 +29,9 @@ export const UNLOCK_COMMAND = verbCommand('unlock', {
 });
 
 async function showLocks(options: TerminalOptions): Promise<number> {
-  const report = await reportInTerminal('unlock', { ...options, dryRun: true });
+  const report = await runWithProgress('unlock', { ...options, dryRun: true });
   printReport(report, options);
   if (report.outcome === 'differs')
     process.stderr.write('To free the locks of a run that is gone: npm run repair -- unlock --reason TEXT\n');
-  return exitCode(report);
+  return exitCodeOfReport(report);
 }

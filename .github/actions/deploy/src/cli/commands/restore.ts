@@ -1,11 +1,11 @@
 import { Option } from 'commander';
 import { listBackups } from '../../backup/list-backups.ts';
-import { contentText } from '../../backup/list-text.ts';
+import { backupContentsText } from '../../backup/list-text.ts';
 import { DeployError } from '../../error.ts';
 import { canAsk } from '../ask.ts';
 import { nonEmptyValue, OPTION, timeoutsOption, withClusterOptions } from '../options.ts';
-import { lastReportInTerminal, runInTerminal } from '../run-in-terminal.ts';
-import { exitCode, inputOf, type TerminalOptions } from '../terminal-options.ts';
+import { confirmAndRun, runInTerminal } from '../run-in-terminal.ts';
+import { exitCodeOfReport, type TerminalOptions, verbInputFromOptions } from '../terminal-options.ts';
 import { verbCommand } from '../verb-command.ts';
 
 export const RESTORE_COMMAND = verbCommand('restore', {
@@ -56,18 +56,18 @@ async function restoreWhat(what: string | undefined, options: RestoreOptions): P
   if (options.swap === true && what === undefined)
     throw misused('A swap needs the name of the table that it replaces.', 'npm run restore -- sales.orders --swap');
   if (what !== undefined) return options.swap === true ? swap(what, options) : restoreData(what, options);
-  const found = await listBackups(await inputOf('restore', options), process.env);
-  process.stdout.write(`${contentText(found, options.from ?? '')}\n`);
+  const found = await listBackups(await verbInputFromOptions('restore', options), process.env);
+  process.stdout.write(`${backupContentsText(found, options.from ?? '')}\n`);
   return 0;
 }
 
 async function restoreData(what: string, options: RestoreOptions): Promise<number> {
-  const report = await lastReportInTerminal('restore', { ...options, what });
+  const report = await confirmAndRun('restore', { ...options, what });
   // `--yes` agrees to a restore, which replaces nothing. A swap needs a yes that names the table.
   const isAsked = canAsk() && options.yes !== true && options.json !== true;
-  if (report.beside === undefined || !isAsked) return exitCode(report);
+  if (report.beside === undefined || !isAsked) return exitCodeOfReport(report);
   // The restore has succeeded, also if the person wants no swap.
-  return (await swap(report.beside, options)) === 1 ? 1 : exitCode(report);
+  return (await swap(report.beside, options)) === 1 ? 1 : exitCodeOfReport(report);
 }
 
 const swap = (what: string, options: RestoreOptions): Promise<number> =>

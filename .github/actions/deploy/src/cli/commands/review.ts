@@ -1,9 +1,9 @@
 import { reviewScreen } from '../../report/screen.ts';
-import { compareWith } from '../../repository/compare-commits.ts';
+import { reviewAgainstCommit } from '../../repository/compare-commits.ts';
 import { runProgram } from '../../run-program.ts';
 import type { CommandDefinition } from '../command.ts';
 import { OPTION } from '../options.ts';
-import { colourOfTerminal } from '../terminal-options.ts';
+import { terminalColour } from '../terminal-options.ts';
 
 export const REVIEW_COMMAND: CommandDefinition = {
   name: 'review',
@@ -29,7 +29,7 @@ interface ReviewOptions {
 /** Shows what a deploy would do if the machines match a commit. @returns 0 no change, 1 refused, 2 changes */
 async function reviewInTerminal({ base, generated, knownHosts }: ReviewOptions): Promise<number> {
   const { stdout } = await runProgram('git', ['rev-parse', '--verify', '--quiet', `${base}^{commit}`]);
-  const { found } = await compareWith(stdout.trim() || base, { generated, knownHosts });
-  process.stdout.write(reviewScreen(found, colourOfTerminal()));
+  const { found } = await reviewAgainstCommit(stdout.trim() || base, { generated, knownHosts });
+  process.stdout.write(reviewScreen(found, terminalColour()));
   return found.problems.length > 0 ? 1 : found.nothing ? 0 : 2;
 }

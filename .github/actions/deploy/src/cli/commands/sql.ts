@@ -1,19 +1,19 @@
 import { buffer } from 'node:stream/consumers';
-import { readDesired } from '../../repository/desired.ts';
-import { dial } from '../../ssh/dial.ts';
-import type { Reach } from '../../ssh/reach.ts';
-import { type FeWays, LeaderSession } from '../../starrocks/leader-session.ts';
+import { readDesiredState } from '../../repository/desired.ts';
+import { dialTcp } from '../../ssh/dial.ts';
+import type { ConnectionPool } from '../../ssh/reach.ts';
+import { type FeRoutes, LeaderSession } from '../../starrocks/leader-session.ts';
 import type { TypedStatement } from '../../starrocks/split-statements.ts';
-import { ROOT } from '../../world/place.ts';
+import { ROOT_USER } from '../../world/place.ts';
 import type { CommandDefinition } from '../command.ts';
-import { feAddress } from '../fe-address.ts';
+import { parseFeAddress } from '../fe-address.ts';
 import { ADDRESS_HELP, OPTION, USER_HELP } from '../options.ts';
-import { say } from '../say.ts';
-import { feWays, ownReach, type SiteOptions } from '../site.ts';
-import { runStatement, said } from '../sql-output.ts';
-import { prompt } from '../sql-prompt.ts';
-import { statementsOfScript } from '../sql-script.ts';
-import { withPassword } from '../starrocks-login.ts';
+import { printNotice } from '../say.ts';
+import { type ClusterAccessOptions, feRoutesOverSsh, openUserPool } from '../site.ts';
+import { runAndPrintStatement, sqlErrorText } from '../sql-output.ts';
+import { runSqlPrompt } from '../sql-prompt.ts';
+import { parseSqlScript } from '../sql-script.ts';
+import { withPasswordPrompt } from '../starrocks-login.ts';
 
 export const SQL_COMMAND: CommandDefinition = {
   name: 'sql',
@@ -32,12 +32,12 @@ export const SQL_COMMAND: CommandDefinition = {
   run: sql,
 };
 
-interface SqlOptions extends SiteOptions {
+interface SqlOptions extends ClusterAccessOptions {
   readonly json?: boolean;
 }
 
 /** How long to wait for an election, in milliseconds. */
-const PATIENCE_MS = 30_000;
+const ELECTION_TIMEOUT_MS = 30_000;
 
 /** The timeout for an FE that no cluster.yaml describes. */
 const LIMIT_MS = 10_000;
@@ -50,15 +50,15 @@ const LIMIT_MS = 10_000;
  */
 async function sql(words: readonly string[], options: SqlOptions): Promise<number> {
   const isPrompt = words.length === 0 && process.stdin.isTTY === true;
-  const script = isPrompt ? [] : statementsOfScript(words.length > 0 ? words.join(' ') : await buffer(process.stdin));
+  const script = isPrompt ? [] : parseSqlScript(words.length > 0 ? words.join(' ') : await buffer(process.stdin));
   const site = await siteOf(options);
   try {
-    const session = await withPassword(
+    const session = await withPasswordPrompt(
       { user: options.user ?? site.user, host: site.name },
       async account => {
         const opened = new LeaderSession({
-          ...{ ...account, ways: site.ways, timeoutMs: site.timeoutMs, patienceMs: PATIENCE_MS },
-          ...{ takesAny: isPrompt, say },
+          ...{ ...account, ways: site.ways, timeoutMs: site.timeoutMs, patienceMs: ELECTION_TIMEOUT_MS },
+          ...{ takesAny: isPrompt, say: printNotice },
         });
         await opened.connect();
         return opened;
@@ -66,7 +66,7 @@ async function sql(words: readonly string[], options: SqlOptions): Promise<numbe
       site.variable,
     );
     try {
-      if (isPrompt) return await prompt(session, site.name);
+      if (isPrompt) return await runSqlPrompt(session, site.name);
       return await runAll(session, script, options);
     } finally {
       session.close();
@@ -84,9 +84,9 @@ async function runAll(session: LeaderSession, all: readonly TypedStatement[], { 
   for (const statement of all) {
     if (left.signal.aborted) break;
     try {
-      await runStatement(session, statement, form, left.signal);
+      await runAndPrintStatement(session, statement, form, left.signal);
     } catch (error) {
-      process.stderr.write(said(error));
+      process.stderr.write(sqlErrorText(error));
       return 1;
     }
   }
@@ -95,29 +95,29 @@ async function runAll(session: LeaderSession, all: readonly TypedStatement[], { 
 
 interface Site {
   readonly name: string;
-  readonly ways: FeWays;
+  readonly ways: FeRoutes;
   readonly user: string;
   /** Environment variable with the password; undefined for the usual one. */
   readonly variable: string | undefined;
   readonly timeoutMs: number;
-  readonly reach: Reach | null;
+  readonly reach: ConnectionPool | null;
 }
 
 async function siteOf(options: SqlOptions): Promise<Site> {
   if (options.address !== undefined) {
-    const { host, query_port } = feAddress(options.address);
-    const to: FeWays['to'] = async address => ({
+    const { host, query_port } = parseFeAddress(options.address);
+    const to: FeRoutes['to'] = async address => ({
       ...{ address, clock_skew_ms: 0 },
-      forward: (name, port) => dial(name, port, LIMIT_MS),
+      forward: (name, port) => dialTcp(name, port, LIMIT_MS),
     });
     const ways = { addresses: [host], query_port, to };
-    return { name: host, ways, user: ROOT, variable: undefined, timeoutMs: LIMIT_MS, reach: null };
+    return { name: host, ways, user: ROOT_USER, variable: undefined, timeoutMs: LIMIT_MS, reach: null };
   }
-  const { cluster } = await readDesired(options.generated);
-  const { timeouts, user = ROOT, password_env } = cluster;
-  const reach = await ownReach(options, timeouts.ssh);
+  const { cluster } = await readDesiredState(options.generated);
+  const { timeouts, user = ROOT_USER, password_env } = cluster;
+  const reach = await openUserPool(options, timeouts.ssh);
   return {
-    ...{ name: cluster.cluster, ways: feWays(cluster, reach), user, variable: password_env ?? undefined },
+    ...{ name: cluster.cluster, ways: feRoutesOverSsh(cluster, reach), user, variable: password_env ?? undefined },
     ...{ timeoutMs: timeouts.query * 1000, reach },
   };
 }

@@ -1,19 +1,19 @@
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { nameOf, type SshPlace, withoutKey } from '../../diagnose/host-keys.ts';
-import { readDesired } from '../../repository/desired.ts';
-import { checkFreshness } from '../../repository/freshness.ts';
-import { KNOWN_HOSTS, readKnownHosts } from '../../repository/known-hosts-file.ts';
-import { counting } from '../../ssh/counters.ts';
+import { knownHostsName, type SshServer, serversWithoutKey } from '../../diagnose/host-keys.ts';
+import { readDesiredState } from '../../repository/desired.ts';
+import { assertGeneratedIsFresh } from '../../repository/freshness.ts';
+import { KNOWN_HOSTS_FILE, readKnownHosts } from '../../repository/known-hosts-file.ts';
+import { newSshCounters } from '../../ssh/counters.ts';
 import { fetchHostKey } from '../../ssh/fetch-host-key.ts';
 import type { HostKey, KnownHosts } from '../../ssh/known-hosts.ts';
-import { Reach } from '../../ssh/reach.ts';
+import { ConnectionPool } from '../../ssh/reach.ts';
 import { addHostKeys } from '../add-host-keys.ts';
 import type { CommandDefinition } from '../command.ts';
-import { learnKeys } from '../learn-keys.ts';
+import { scanAndConfirmHostKeys } from '../learn-keys.ts';
 import { OPTION } from '../options.ts';
-import { ownKeys } from '../own-keys.ts';
+import { loadUserKeys } from '../own-keys.ts';
 
 export const TRUST_COMMAND: CommandDefinition = {
   name: 'trust',
@@ -24,13 +24,15 @@ export const TRUST_COMMAND: CommandDefinition = {
     command
       .option(...OPTION.generated)
       .option(...OPTION.cluster)
-      .option('--known-hosts <file>', 'where they are written', KNOWN_HOSTS)
+      .option('--known-hosts <file>', 'where they are written', KNOWN_HOSTS_FILE)
       .option('--identity <file>', 'private key for bastions; default: as for every other command')
       .option('--yes', 'do not ask, because you have compared the fingerprints'),
   run: (options: TrustOptions & { readonly cluster: string }, command: Command) => {
     // With `--generated` but no `--cluster`, the folder need not match the cluster.yaml here.
     const isTyped = (name: string): boolean => command.getOptionValueSource(name) === 'cli';
-    return trust(isTyped('generated') && !isTyped('cluster') ? options : { ...options, freshFor: options.cluster });
+    return trustHostKeys(
+      isTyped('generated') && !isTyped('cluster') ? options : { ...options, freshFor: options.cluster },
+    );
   },
 };
 
@@ -46,15 +48,17 @@ export interface TrustOptions {
 }
 
 /** Fetches the host keys that are not known yet, shows their fingerprints, and saves them after a yes. */
-export async function trust(options: TrustOptions): Promise<number> {
+export async function trustHostKeys(options: TrustOptions): Promise<number> {
   const { freshFor } = options;
-  if (freshFor !== undefined && existsSync(freshFor)) await checkFreshness(freshFor, options.generated);
-  const { cluster } = await readDesired(options.generated);
-  const direct = withoutKey(cluster, await readKnownHosts(options.knownHosts)).filter(({ behind }) => behind === null);
+  if (freshFor !== undefined && existsSync(freshFor)) await assertGeneratedIsFresh(freshFor, options.generated);
+  const { cluster } = await readDesiredState(options.generated);
+  const direct = serversWithoutKey(cluster, await readKnownHosts(options.knownHosts)).filter(
+    ({ behind }) => behind === null,
+  );
   const first = await learn(direct, options, place => fetchHostKey(place, cluster.timeouts.ssh));
   // Machines behind a bastion can be asked only after the bastion's own key is known.
   const known = await readKnownHosts(options.knownHosts);
-  const behind = withoutKey(cluster, known).filter(place => place.behind !== null);
+  const behind = serversWithoutKey(cluster, known).filter(place => place.behind !== null);
   if (direct.length + behind.length === 0) {
     process.stdout.write(
       'Every machine has a host key already, in cluster.yaml or in the known_hosts file. To replace one, delete it there.\n',
@@ -63,7 +67,9 @@ export async function trust(options: TrustOptions): Promise<number> {
   }
   if (first === 'refused') return 1;
   if (behind.length > 0 && first === 'only shown') {
-    process.stdout.write(`Not asked yet, because they are behind a bastion: ${behind.map(nameOf).join(', ')}.\n`);
+    process.stdout.write(
+      `Not asked yet, because they are behind a bastion: ${behind.map(knownHostsName).join(', ')}.\n`,
+    );
     return 1;
   }
   const second = await learnBehind(behind, options, cluster, known);
@@ -74,16 +80,16 @@ export async function trust(options: TrustOptions): Promise<number> {
 type Learnt = 'written' | 'only shown' | 'refused' | 'incomplete';
 
 async function learnBehind(
-  behind: readonly SshPlace[],
+  behind: readonly SshServer[],
   options: TrustOptions,
   { timeouts }: ClusterJson,
   knownHosts: KnownHosts,
 ): Promise<Learnt> {
   if (behind.length === 0) return 'written';
-  const pool = new Reach({
-    credentials: await ownKeys(options.identity),
+  const pool = new ConnectionPool({
+    credentials: await loadUserKeys(options.identity),
     knownHosts,
-    counters: counting(),
+    counters: newSshCounters(),
     signal: new AbortController().signal,
     limitSeconds: timeouts.ssh,
   });
@@ -103,12 +109,12 @@ const WHY_NOT = {
 };
 
 async function learn(
-  asked: readonly SshPlace[],
+  asked: readonly SshServer[],
   options: TrustOptions,
-  fetch: (place: SshPlace) => Promise<HostKey>,
+  fetch: (place: SshServer) => Promise<HostKey>,
 ): Promise<Learnt> {
   if (asked.length === 0) return 'written';
-  const { keys, said, isComplete } = await learnKeys(asked, fetch, options);
+  const { keys, said, isComplete } = await scanAndConfirmHostKeys(asked, fetch, options);
   const complete = isComplete ? 'written' : 'incomplete';
   if (keys.length === 0) return complete;
   if (said !== 'yes') {

@@ -1,26 +1,26 @@
 import { Semaphore } from '../../semaphore.ts';
 import type { VolumeSettings } from '../storage-volume.ts';
-import { BucketClient, type ClientOptions } from './bucket-client.ts';
+import { BucketClient, type BucketClientOptions } from './bucket-client.ts';
 import {
+  BACKUP_OBJECTS,
   type Backup,
-  type Damage,
+  type BackupDamage,
+  type BackupManifest,
   isBackupName,
-  isLost,
+  isManifestLost,
   isOfLaterRelease,
-  lostManifest,
-  type Manifest,
-  OBJECTS,
-  readManifest,
+  lostManifestPlaceholder,
+  parseBackupManifest,
   repositoryName,
   type StoredObject,
-  snapshotsOf,
+  snapshotNamesOf,
 } from './manifest.ts';
 
 /** Objects that are read at the same time. */
-const AT_ONCE = 8;
+const PARALLEL_READS = 8;
 
 /** The backup folders of a cluster, complete or not. */
-export interface Contents {
+export interface BucketContents {
   /** The newest first. */
   readonly backups: Backup[];
   /** Folders with a manifest that this release cannot read, so the snapshots that they need are unknown. */
@@ -36,7 +36,7 @@ export class BackupBucket {
   /** The prefix that the folders of all snapshots share. */
   readonly #snapshots: string;
 
-  constructor(settings: VolumeSettings, options: ClientOptions & { readonly cluster: string }) {
+  constructor(settings: VolumeSettings, options: BucketClientOptions & { readonly cluster: string }) {
     this.#client = new BucketClient(settings, options);
     this.#folder = `${options.cluster}/`;
     this.#snapshots = `__starrocks_repository_${repositoryName(options.cluster)}/__ss_`;
@@ -111,8 +111,8 @@ export class BackupBucket {
     return (await this.contents()).backups;
   }
 
-  async contents(): Promise<Contents> {
-    const gate = new Semaphore(AT_ONCE);
+  async contents(): Promise<BucketContents> {
+    const gate = new Semaphore(PARALLEL_READS);
     const all = new Set(await this.names(''));
     const folders = [...new Set([...all].map(name => name.replace(/\/.*/s, '')))].filter(isBackupName);
     const has = (folder: string, object: string): boolean => all.has(`${folder}/${object}`);
@@ -120,62 +120,63 @@ export class BackupBucket {
     const written = folders.filter(isWritten).toReversed();
     const read = async (folder: string): Promise<Backup | null> => {
       const { manifest, fault } = await this.manifestOf(folder);
-      const mark = has(folder, OBJECTS.damaged) ? await this.find(`${folder}/${OBJECTS.damaged}`) : null;
+      const mark = has(folder, BACKUP_OBJECTS.damaged) ? await this.find(`${folder}/${BACKUP_OBJECTS.damaged}`) : null;
       const damaged = mark !== null ? readDamage(mark) : fault !== null && ({ why: fault, by: 'manifest' } as const);
-      return manifest && { ...manifest, proven: has(folder, OBJECTS.proof), ...(damaged && { damaged }) };
+      return manifest && { ...manifest, proven: has(folder, BACKUP_OBJECTS.proof), ...(damaged && { damaged }) };
     };
     const found = await Promise.all(written.map(folder => gate.run(() => read(folder))));
     return {
       // A manual copy of a backup's folder does not count as another backup.
       backups: found.flatMap((one, at) => (one !== null && one.name === written[at] ? one : [])),
-      unreadable: written.filter((folder, at) => found[at]?.name !== folder || isLost(found[at])),
-      unfinished: folders.filter(folder => !isWritten(folder) && !has(folder, OBJECTS.deleted)),
+      unreadable: written.filter((folder, at) => found[at]?.name !== folder || isManifestLost(found[at])),
+      unfinished: folders.filter(folder => !isWritten(folder) && !has(folder, BACKUP_OBJECTS.deleted)),
     };
   }
 
   /** Reads a manifest, and compares it with its copy. @returns `fault`: a clause if they differ */
-  async manifestOf(name: string): Promise<{ readonly manifest: Manifest | null; readonly fault: string | null }> {
+  async manifestOf(name: string): Promise<{ readonly manifest: BackupManifest | null; readonly fault: string | null }> {
     // The copy is written last and deleted first, so a concurrent run never makes the manifest look lost.
-    const text = await this.find(`${name}/${OBJECTS.manifest}`);
-    const copy = await this.find(`${name}/${OBJECTS.copy}`);
-    const saved = readManifest(copy ?? '');
-    const fault = `${OBJECTS.manifest} ${text === null ? 'is missing' : 'has changed'}`;
+    const text = await this.find(`${name}/${BACKUP_OBJECTS.manifest}`);
+    const copy = await this.find(`${name}/${BACKUP_OBJECTS.copy}`);
+    const saved = parseBackupManifest(copy ?? '');
+    const fault = `${BACKUP_OBJECTS.manifest} ${text === null ? 'is missing' : 'has changed'}`;
     if (saved !== null && text !== copy) return { manifest: saved, fault };
-    const manifest = readManifest(text ?? '');
+    const manifest = parseBackupManifest(text ?? '');
     if (manifest !== null || isOfLaterRelease(text ?? copy ?? '')) return { manifest, fault: null };
     // Another run may have retired it meanwhile.
     const left = await this.names(`${name}/`);
     const isGone = !hasBackup(object => left.includes(`${name}/${object}`));
     return isGone
       ? { manifest: null, fault: null }
-      : { manifest: lostManifest(name), fault: `${fault}, and has no copy` };
+      : { manifest: lostManifestPlaceholder(name), fault: `${fault}, and has no copy` };
   }
 
   /** The backup exists as soon as its manifest is written. */
-  async writeManifest(manifest: Manifest): Promise<void> {
+  async writeManifest(manifest: BackupManifest): Promise<void> {
     const text = `${JSON.stringify(manifest, null, 1)}\n`;
-    for (const object of [OBJECTS.manifest, OBJECTS.copy]) await this.write(`${manifest.name}/${object}`, text);
-    await this.write(`${manifest.name}/${OBJECTS.done}`, '\n');
+    for (const object of [BACKUP_OBJECTS.manifest, BACKUP_OBJECTS.copy])
+      await this.write(`${manifest.name}/${object}`, text);
+    await this.write(`${manifest.name}/${BACKUP_OBJECTS.done}`, '\n');
   }
 
   /**
    * Removes the manifest, so that the backup no longer exists. Leaves a record for `deleteRetired`, which may run
    * later.
    */
-  async retire(backup: Manifest): Promise<void> {
-    await this.write(`${backup.name}/${OBJECTS.deleted}`, JSON.stringify(backup));
-    for (const object of [OBJECTS.copy, OBJECTS.manifest]) await this.remove(`${backup.name}/${object}`);
+  async retire(backup: BackupManifest): Promise<void> {
+    await this.write(`${backup.name}/${BACKUP_OBJECTS.deleted}`, JSON.stringify(backup));
+    for (const object of [BACKUP_OBJECTS.copy, BACKUP_OBJECTS.manifest]) await this.remove(`${backup.name}/${object}`);
   }
 
   /** Deletes the data of retired backups, also of those that an interrupted run has retired. */
   async deleteRetired(): Promise<void> {
     const all = await this.names('');
-    const needed = new Set((await this.backups()).flatMap(snapshotsOf));
-    for (const note of all.filter(name => name.endsWith(`/${OBJECTS.deleted}`))) {
-      const folder = note.slice(0, -OBJECTS.deleted.length);
-      if (all.includes(`${folder}${OBJECTS.manifest}`)) continue;
-      const retired = readManifest((await this.find(note)) ?? '');
-      for (const snapshot of retired === null ? [] : snapshotsOf(retired))
+    const needed = new Set((await this.backups()).flatMap(snapshotNamesOf));
+    for (const note of all.filter(name => name.endsWith(`/${BACKUP_OBJECTS.deleted}`))) {
+      const folder = note.slice(0, -BACKUP_OBJECTS.deleted.length);
+      if (all.includes(`${folder}${BACKUP_OBJECTS.manifest}`)) continue;
+      const retired = parseBackupManifest((await this.find(note)) ?? '');
+      for (const snapshot of retired === null ? [] : snapshotNamesOf(retired))
         if (!needed.has(snapshot)) await this.deleteSnapshot(snapshot);
       await this.remove(...all.filter(name => name.startsWith(folder) && name !== note));
       await this.remove(note);
@@ -193,15 +194,16 @@ export class BackupBucket {
 
 /** Whether a folder with these objects holds a backup, even one that has lost its manifest. */
 const hasBackup = (has: (object: string) => boolean): boolean =>
-  has(OBJECTS.manifest) || (!has(OBJECTS.deleted) && [OBJECTS.copy, OBJECTS.done, OBJECTS.proof].some(has));
+  has(BACKUP_OBJECTS.manifest) ||
+  (!has(BACKUP_OBJECTS.deleted) && [BACKUP_OBJECTS.copy, BACKUP_OBJECTS.done, BACKUP_OBJECTS.proof].some(has));
 
 /** A damage mark counts even if its content cannot be read. */
-function readDamage(text: string): Damage {
+function readDamage(text: string): BackupDamage {
   try {
     const { why, by } = JSON.parse(text);
     if (typeof why === 'string') return { why, by: by === 'check' ? by : 'restore' };
   } catch {
     // Fall through to the general reason.
   }
-  return { why: `it has a ${OBJECTS.damaged}`, by: 'restore' };
+  return { why: `it has a ${BACKUP_OBJECTS.damaged}`, by: 'restore' };
 }

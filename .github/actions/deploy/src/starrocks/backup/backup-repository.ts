@@ -1,11 +1,11 @@
 import { escape as quoted } from 'mysql2';
-import { isAtLeast, releaseOf, seriesOf } from '#compiler/releases/order.ts';
-import { MASKS_REPOSITORY_KEYS } from '#compiler/releases/release-table.ts';
+import { isAtLeast, releaseWithoutBuild, seriesOf } from '#compiler/releases/order.ts';
+import { FIRST_PATCHES_MASKING_KEYS } from '#compiler/releases/release-table.ts';
 import { DeployError } from '../../error.ts';
-import { machinesLogIn } from '../bucket-login.ts';
+import { usesMachineCredentials } from '../bucket-login.ts';
 import { propertyList, sqlName } from '../quoting.ts';
 import { SqlFailure } from '../sql-failure.ts';
-import { type VolumeSettings, withWholeEndpoint } from '../storage-volume.ts';
+import { type VolumeSettings, withEndpointScheme } from '../storage-volume.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 
 /**
@@ -13,28 +13,28 @@ import type { ClusterSql } from './cluster-sql.ts';
  * @param isByPath the bucket answers at a path-style address, and may have no host name of its own
  */
 export function repositoryProperties(settings: VolumeSettings, isByPath: boolean): Readonly<Record<string, string>> {
-  const properties = withWholeEndpoint(settings.properties);
+  const properties = withEndpointScheme(settings.properties);
   const address = properties['aws.s3.endpoint'];
   // AWS requires the bucket in the host name.
   const needsPath = isByPath && address !== undefined && !/\.amazonaws\.com/.test(address);
   return {
     ...(needsPath && { 'aws.s3.enable_path_style_access': 'true' }),
     ...properties,
-    ...(!machinesLogIn(settings) && settings.secrets),
+    ...(!usesMachineCredentials(settings) && settings.secrets),
   };
 }
 
 /** @throws DeployError if an FE of this release would write the bucket's keys into its logs */
-export function checkLogging(release: string, settings: VolumeSettings): void {
-  const version = releaseOf(release);
-  const first = MASKS_REPOSITORY_KEYS.find(one => seriesOf(one) === seriesOf(version));
-  const newest = MASKS_REPOSITORY_KEYS.at(-1) ?? version;
+export function checkKeysStayOutOfLogs(release: string, settings: VolumeSettings): void {
+  const version = releaseWithoutBuild(release);
+  const first = FIRST_PATCHES_MASKING_KEYS.find(one => seriesOf(one) === seriesOf(version));
+  const newest = FIRST_PATCHES_MASKING_KEYS.at(-1) ?? version;
   const masks = first === undefined ? isAtLeast(version, newest) : isAtLeast(version, first);
-  if (masks || machinesLogIn(settings)) return;
+  if (masks || usesMachineCredentials(settings)) return;
   throw new DeployError({
     code: 'E_BACKUP',
     message: `StarRocks ${version} writes the keys of the bucket into its log, so no backup was begun.`,
-    hint: `Upgrade to ${first ?? MASKS_REPOSITORY_KEYS[0]} or later. Or let the machines log in to the bucket themselves: \`aws.s3.use_instance_profile: true\` under \`backup.properties\`.`,
+    hint: `Upgrade to ${first ?? FIRST_PATCHES_MASKING_KEYS[0]} or later. Or let the machines log in to the bucket themselves: \`aws.s3.use_instance_profile: true\` under \`backup.properties\`.`,
   });
 }
 
@@ -45,7 +45,7 @@ const sameFolder = (a: string, b: string): boolean => a.replace(/\/+$/, '') === 
  * dropped and created each time; that deletes nothing in the bucket. A repository that a job uses stays as it is.
  * @throws DeployError, without the keys
  */
-export async function makeRepository(
+export async function recreateRepository(
   sql: ClusterSql,
   name: string,
   settings: VolumeSettings,

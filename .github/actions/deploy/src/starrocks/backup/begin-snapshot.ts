@@ -1,12 +1,12 @@
 import { DeployError } from '../../error.ts';
 import { sqlName } from '../quoting.ts';
-import { dataTables, tablesStatement } from '../replicas.ts';
+import { parseDataTables, showTablesStatement } from '../replicas.ts';
 import type { SqlRow } from '../rows.ts';
-import { clause, SqlFailure } from '../sql-failure.ts';
+import { SqlFailure, starrocksMessageClause } from '../sql-failure.ts';
 import type { ClusterSql } from './cluster-sql.ts';
-import type { Missing } from './manifest.ts';
+import type { MissingData } from './manifest.ts';
 import type { RowCounts } from './row-counts.ts';
-import { backupStatement, type Database, namedIn, snapshotName } from './snapshot-job.ts';
+import { backupStatement, type Database, snapshotName, tablesNamedIn } from './snapshot-job.ts';
 
 interface Repository {
   readonly sql: ClusterSql;
@@ -14,19 +14,19 @@ interface Repository {
 }
 
 /** A snapshot that StarRocks works on, or has finished. */
-export interface Begun {
+export interface StartedSnapshot {
   readonly snapshot: string;
   /** The id of the database. */
   readonly id: string;
   /** The tables that the database had when the snapshot began. */
   readonly tables: readonly string[];
-  readonly missing: readonly Missing[];
+  readonly missing: readonly MissingData[];
   /** The row counts right after the snapshot was taken; absent until then. */
   readonly rows?: RowCounts;
 }
 
 /** Returns the last backup job of a database; undefined if StarRocks remembers none, or the database is gone. */
-export async function lastRow(sql: ClusterSql, { name }: Pick<Database, 'name'>): Promise<SqlRow | undefined> {
+export async function lastBackupJob(sql: ClusterSql, { name }: Pick<Database, 'name'>): Promise<SqlRow | undefined> {
   try {
     return (await sql.query(`SHOW BACKUP FROM ${sqlName(name)}`))[0];
   } catch (error) {
@@ -36,13 +36,13 @@ export async function lastRow(sql: ClusterSql, { name }: Pick<Database, 'name'>)
 }
 
 /** Returns the tables that hold data, without materialized views: those rebuild their own data. */
-export const tablesOf = async (sql: ClusterSql, { name, id }: Database): Promise<string[]> =>
-  dataTables(name, id, await sql.query(tablesStatement(id)))
+export const readDataTableNames = async (sql: ClusterSql, { name, id }: Database): Promise<string[]> =>
+  parseDataTables(name, id, await sql.query(showTablesStatement(id)))
     .filter(({ materialized }) => !materialized)
     .map(({ table }) => table);
 
 /** Tables that a snapshot must not hold. */
-export interface LeftOut {
+export interface ExcludedTables {
   readonly tables: readonly string[];
   readonly why: string;
 }
@@ -52,11 +52,15 @@ export interface LeftOut {
  * @param without if given, the snapshot holds only the other tables, and no view
  * @throws DeployError E_BACKUP if no table is left
  */
-export async function beginSnapshot(database: Database, to: Repository, without: LeftOut | null): Promise<Begun> {
-  const all = await tablesOf(to.sql, database);
+export async function beginSnapshot(
+  database: Database,
+  to: Repository,
+  without: ExcludedTables | null,
+): Promise<StartedSnapshot> {
+  const all = await readDataTableNames(to.sql, database);
   // If table names differ only in case, StarRocks backs up just one of them unless the statement lists them all.
   const hasTwins = new Set(all.map(name => name.toLowerCase())).size < all.length;
-  const missing: Missing[] = [];
+  const missing: MissingData[] = [];
   let tables = all;
   // One table that StarRocks cannot back up makes it refuse the whole database.
   for (let bad = without; ; ) {
@@ -64,19 +68,22 @@ export async function beginSnapshot(database: Database, to: Repository, without:
       const { tables: names, why } = bad;
       missing.push(...names.map(table => ({ what: `${database.name}.${table}`, why })));
       tables = tables.filter(table => !names.includes(table));
-      if (tables.length === 0) throw notCopied(database, why);
+      if (tables.length === 0) throw notCopiedError(database, why);
     }
     const isWhole = bad === null && !hasTwins;
-    const answer = await submit(database, isWhole ? null : tables, to);
+    const answer = await submitBackup(database, isWhole ? null : tables, to);
     if (!(answer instanceof SqlFailure)) return { snapshot: answer, id: database.id, tables, missing };
-    bad = { tables: await refused(database.name, tables, answer.message, to.sql), why: clause(answer.message) };
+    bad = {
+      tables: await findRefusedTables(database.name, tables, answer.message, to.sql),
+      why: starrocksMessageClause(answer.message),
+    };
     // If no table is to blame, a view or external table may be. They hold no data, so try once without them.
-    if (bad.tables.length === 0 && !isWhole) throw notCopied(database, bad.why);
+    if (bad.tables.length === 0 && !isWhole) throw notCopiedError(database, bad.why);
   }
 }
 
 /** @returns the snapshot's name, or why StarRocks refuses it */
-async function submit(
+async function submitBackup(
   database: Database,
   tables: readonly string[] | null,
   { sql, repository }: Repository,
@@ -88,15 +95,20 @@ async function submit(
   } catch (error) {
     if (!(error instanceof SqlFailure)) throw error;
     // The statement may have arrived twice, because the first answer got lost.
-    if ((await lastRow(sql, database))?.['SnapshotName'] === snapshot) return snapshot;
+    if ((await lastBackupJob(sql, database))?.['SnapshotName'] === snapshot) return snapshot;
     if (error.fault === 'no-privilege') throw error;
     return error;
   }
 }
 
-async function refused(name: string, tables: readonly string[], why: string, sql: ClusterSql): Promise<string[]> {
+async function findRefusedTables(
+  name: string,
+  tables: readonly string[],
+  why: string,
+  sql: ClusterSql,
+): Promise<string[]> {
   // This refusal names no table.
-  if (!/temp(orary)? partition/i.test(why)) return namedIn(why, tables);
+  if (!/temp(orary)? partition/i.test(why)) return tablesNamedIn(why, tables);
   const found: string[] = [];
   for (const table of tables) {
     if ((await sql.query(`SHOW TEMPORARY PARTITIONS FROM ${sqlName(name, table)}`)).length > 0) found.push(table);
@@ -105,7 +117,7 @@ async function refused(name: string, tables: readonly string[], why: string, sql
 }
 
 /** Returns the error for a database that cannot be copied. Other databases are not affected. */
-export const notCopied = ({ name }: Pick<Database, 'name'>, why: string, hint = hintFor(why)): DeployError =>
+export const notCopiedError = ({ name }: Pick<Database, 'name'>, why: string, hint = notCopiedHint(why)): DeployError =>
   new DeployError({
     code: 'E_BACKUP',
     step: `back up ${name}`,
@@ -114,10 +126,10 @@ export const notCopied = ({ name }: Pick<Database, 'name'>, why: string, hint = 
   });
 
 /** The reason for omitting a table that has a non-ASCII character in its name, or in that of a partition or rollup. */
-export const NO_UTF_8 = 'the leader does not run with UTF-8, and would spoil its names';
+export const NO_UTF_8_REASON = 'the leader does not run with UTF-8, and would spoil its names';
 
 /** Returns the hint for a table or database that a backup lacks for this reason. */
-export const hintFor = (why: string): string =>
-  why === NO_UTF_8
+export const notCopiedHint = (why: string): string =>
+  why === NO_UTF_8_REASON
     ? 'FEs take over UTF-8 at their next restart. Deploy, run `npm run repair -- restart`, and back up again.'
     : 'Fix that, and run the backup again.';

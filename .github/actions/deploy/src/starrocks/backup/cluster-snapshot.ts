@@ -12,7 +12,11 @@ const VOLUME = sqlName('backup_volume');
  * Makes StarRocks write snapshots of a cluster whose data is on object storage into the bucket, about every half an hour.
  * @throws SqlFailure without the keys
  */
-export async function switchSnapshotsOn(sql: ClusterSql, settings: VolumeSettings, isByPath: boolean): Promise<void> {
+export async function enableClusterSnapshots(
+  sql: ClusterSql,
+  settings: VolumeSettings,
+  isByPath: boolean,
+): Promise<void> {
   const properties = propertyList({ enabled: 'true', ...repositoryProperties(settings, isByPath) });
   const volume = `TYPE = S3 LOCATIONS = (${quoted(settings.location)}) PROPERTIES (${properties})`;
   try {
@@ -34,7 +38,7 @@ export interface ClusterSnapshot {
 }
 
 /** Returns the snapshot that StarRocks keeps; null before the first one. */
-export async function newestSnapshot(sql: ClusterSql): Promise<ClusterSnapshot | null> {
+export async function newestClusterSnapshot(sql: ClusterSql): Promise<ClusterSnapshot | null> {
   const rows = await sql.query(
     'SELECT SNAPSHOT_NAME AS found, STORAGE_PATH AS place FROM information_schema.cluster_snapshots',
   );

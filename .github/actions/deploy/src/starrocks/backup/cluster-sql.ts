@@ -1,21 +1,21 @@
-import { DeployError, orNull } from '../../error.ts';
-import type { Sql } from '../client.ts';
-import { type Ask, type FeOptions, sqlAccessTo } from '../cluster-state.ts';
-import { aboutPassword, login } from '../login.ts';
-import { connectToAny, type Patience } from '../patience.ts';
+import { DeployError, nullOnDeployError } from '../../error.ts';
+import type { SqlConnection } from '../client.ts';
+import { type FeQueryOptions, type MachineRoute, sqlAccessTo } from '../cluster-state.ts';
+import { isPasswordError, logInToFe } from '../login.ts';
+import { connectToAny, type RetryPolicy } from '../patience.ts';
 import type { SqlRow } from '../rows.ts';
 import { isTransientFailure, SqlFailure } from '../sql-failure.ts';
 import { SqlSession } from '../sql-session.ts';
 
-interface Options extends FeOptions {
+interface Options extends FeQueryOptions {
   /** The FEs whose machines are reached now. */
-  readonly frontends: () => readonly Ask[];
+  readonly frontends: () => readonly MachineRoute[];
   /** Returns the address of the leader's machine; null if no FE answers. */
   readonly leader: () => Promise<string | null>;
   /** Connects again to machines whose connection has broken. @returns false if that would do harm now */
   readonly reconnect: () => Promise<boolean>;
   /** How long `query` waits for an FE that answers. */
-  readonly retry: Pick<Patience, 'limitMs' | 'pauseMs'>;
+  readonly retry: Pick<RetryPolicy, 'limitMs' | 'pauseMs'>;
 }
 
 /**
@@ -40,7 +40,7 @@ export class ClusterSql {
    * @throws DeployError if StarRocks refuses, or after the limit of `retry` without an answer
    */
   query(statement: string): Promise<SqlRow[]> {
-    const policy: Patience = { ...this.#options.retry, shouldRetry: error => this.#recoverFrom(error) };
+    const policy: RetryPolicy = { ...this.#options.retry, shouldRetry: error => this.#recoverFrom(error) };
     return this.#session.retrying(policy, sql => sql.query(statement));
   }
 
@@ -67,7 +67,7 @@ export class ClusterSql {
    * @returns null if it fails
    */
   ask(statement: string): Promise<SqlRow[] | null> {
-    return orNull(this.once(statement));
+    return nullOnDeployError(this.once(statement));
   }
 
   /** Closes the connection. The next statement logs in again. */
@@ -78,18 +78,18 @@ export class ClusterSql {
   /** Connects to the machines again if the failure was one of SSH. @returns whether another attempt may succeed */
   async #recoverFrom(error: unknown): Promise<boolean> {
     if (error instanceof SqlFailure) return isTransientFailure(error);
-    return error instanceof DeployError && !aboutPassword(error) && this.#options.reconnect();
+    return error instanceof DeployError && !isPasswordError(error) && this.#options.reconnect();
   }
 
-  #logInToAny(): Promise<Sql> {
-    const leads = ({ address }: Ask): number => Number(address === this.#leader);
+  #logInToAny(): Promise<SqlConnection> {
+    const leads = ({ address }: MachineRoute): number => Number(address === this.#leader);
     const leaderFirst = this.#options.frontends().toSorted((a, b) => leads(b) - leads(a));
-    return connectToAny(leaderFirst, fe => this.#logIn(fe), { isFinal: aboutPassword });
+    return connectToAny(leaderFirst, fe => this.#logIn(fe), { isFinal: isPasswordError });
   }
 
   /** The settings are part of the login, so that an FE which hangs on them is passed over. */
-  async #logIn(fe: Ask): Promise<Sql> {
-    const { sql } = await login(sqlAccessTo(fe, this.#options));
+  async #logIn(fe: MachineRoute): Promise<SqlConnection> {
+    const { sql } = await logInToFe(sqlAccessTo(fe, this.#options));
     // Without a limit of its own, StarRocks goes on with a query that nobody waits for any more.
     await sql.query(`SET query_timeout = ${this.#options.timeoutMs / 1000}`);
     // Otherwise an FE may answer COUNT(*) from stored numbers, which are wrong for minutes after a restore.

@@ -1,9 +1,9 @@
-import { type Partition, SHADOW } from './partitions.ts';
+import { type Partition, SHADOW_PARTITION } from './partitions.ts';
 import type { RowCounts } from './row-counts.ts';
 
 type Counts = RowCounts[string];
 
-export interface Compared {
+export interface RowComparison {
   /** The number of partitions with as many rows as in the backup. */
   readonly equal: number;
   /** The number of rows in these partitions. */
@@ -26,7 +26,7 @@ export function compareRows(
     readonly partitions: ReadonlyMap<string, Pick<Partition, 'version'>> | undefined;
     readonly rows: Counts;
   },
-): Compared {
+): RowComparison {
   const { partitions } = now;
   const counts = new Map(Object.entries(now.rows));
   const lost: string[] = [];
@@ -34,7 +34,7 @@ export function compareRows(
   let equal = 0;
   let sum = 0;
   for (const [partition, [version, rows]] of Object.entries(before)) {
-    if (partition === SHADOW) continue;
+    if (partition === SHADOW_PARTITION) continue;
     // An unpartitioned table has one partition, named after the table.
     const own = partition === name && partitions?.has(now.name) ? now.name : partition;
     const there = partitions?.get(own);

@@ -1,7 +1,7 @@
 import { sqlName } from '../quoting.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 
-export interface PartitionPlace {
+export interface PartitionRef {
   readonly database: string;
   readonly table: string;
   /** null for the whole table. */
@@ -9,14 +9,14 @@ export interface PartitionPlace {
 }
 
 /** Types whose values always print the same. Aggregated floats do not, because their sum depends on the order. */
-const EXACT = /^(boolean|tinyint|smallint|int|bigint|largeint|decimal|date|datetime|char|varchar)\b/i;
+const EXACT_TYPES = /^(boolean|tinyint|smallint|int|bigint|largeint|decimal|date|datetime|char|varchar)\b/i;
 
 /** Compares the values of two partitions by a checksum. @returns null if that cannot be done within the limit of a query */
-export async function sameValues(sql: ClusterSql, one: PartitionPlace, other: PartitionPlace): Promise<boolean | null> {
+export async function haveSameValues(sql: ClusterSql, one: PartitionRef, other: PartitionRef): Promise<boolean | null> {
   const columns = await columnsOf(sql, one);
   const others = await columnsOf(sql, other);
   // Somebody may have changed the table since the backup.
-  const both = [...columns].filter(([name, type]) => EXACT.test(type) && others.get(name) === type);
+  const both = [...columns].filter(([name, type]) => EXACT_TYPES.test(type) && others.get(name) === type);
   if (both.length === 0) return null;
   const names = both.map(([name]) => name);
   const first = await checksum(sql, one, names);
@@ -24,15 +24,15 @@ export async function sameValues(sql: ClusterSql, one: PartitionPlace, other: Pa
   return second === null ? null : first === second;
 }
 
-const nameOf = ({ database, table }: PartitionPlace): string => sqlName(database, table);
+const nameOf = ({ database, table }: PartitionRef): string => sqlName(database, table);
 
-async function columnsOf(sql: ClusterSql, place: PartitionPlace): Promise<ReadonlyMap<string, string>> {
+async function columnsOf(sql: ClusterSql, place: PartitionRef): Promise<ReadonlyMap<string, string>> {
   const rows = (await sql.ask(`DESC ${nameOf(place)}`)) ?? [];
   return new Map(rows.map(({ Field: name = '', Type: type = '' }) => [name, type]));
 }
 
 /** The checksum ignores the order of rows. NULLs are replaced, because one would make its row's hash NULL. */
-async function checksum(sql: ClusterSql, place: PartitionPlace, columns: readonly string[]): Promise<string | null> {
+async function checksum(sql: ClusterSql, place: PartitionRef, columns: readonly string[]): Promise<string | null> {
   const values = columns.map(name => `IFNULL(CAST(${sqlName(name)} AS STRING), '~')`);
   const partition = place.partition === null ? '' : ` PARTITION (${sqlName(place.partition)})`;
   const rows = await sql.ask(

@@ -1,8 +1,15 @@
 import { plural } from '#compiler/diagnostics/counted.ts';
 import { DeployError } from '../../error.ts';
-import { BUCKET_HINT, type Copy, DatabaseCopy, INTERRUPTED, pause, type ToBucket } from './copy-database.ts';
+import {
+  BACKUP_INTERRUPTED,
+  BUCKET_HINT,
+  type CopyContext,
+  DatabaseCopy,
+  type FinishedCopy,
+  waitForNextPoll,
+} from './copy-database.ts';
 import type { Database } from './snapshot-job.ts';
-import type { BackupNote } from './unfinished.ts';
+import type { BackupProgressRecord } from './unfinished.ts';
 import { UploadMeter } from './upload-meter.ts';
 
 /**
@@ -10,15 +17,15 @@ import { UploadMeter } from './upload-meter.ts';
  * finishes them even if the run ends. The BEs upload one job after another, so a job counts as stalled only while all
  * jobs are.
  */
-export class Copier {
+export class BackupCopier {
   readonly #copies: readonly DatabaseCopy[];
-  readonly #note: BackupNote;
-  readonly #to: ToBucket;
+  readonly #note: BackupProgressRecord;
+  readonly #to: CopyContext;
   readonly #meter: UploadMeter;
   #sign = '';
   #since = performance.now();
 
-  constructor(databases: readonly Database[], note: BackupNote, to: ToBucket) {
+  constructor(databases: readonly Database[], note: BackupProgressRecord, to: CopyContext) {
     this.#copies = databases.map(one => new DatabaseCopy(one, note.snapshots.get(one.name) ?? null, to));
     this.#note = note;
     this.#to = to;
@@ -29,7 +36,7 @@ export class Copier {
    * Waits for one database, and keeps the other copies going meanwhile.
    * @throws DeployError E_BACKUP if only this database cannot be copied; any other code means that none can
    */
-  async copyOf({ name }: Database): Promise<Copy> {
+  async waitForCopy({ name }: Database): Promise<FinishedCopy> {
     const copy = this.#copies.find(({ database }) => database.name === name);
     for (;;) {
       const end = copy?.end ?? null;
@@ -41,7 +48,7 @@ export class Copier {
   }
 
   /** Waits for all databases, but not beyond this moment. @returns whether they have ended */
-  async endsBy(moment: Date): Promise<boolean> {
+  async waitUntil(moment: Date): Promise<boolean> {
     do await this.#advance();
     while (this.#open.length > 0 && new Date() < moment);
     return this.#open.length === 0;
@@ -53,15 +60,15 @@ export class Copier {
 
   async #advance(): Promise<void> {
     const { pace, signal, doing } = this.#to;
-    if (this.#sign !== '') await pause(pace, signal, INTERRUPTED);
+    if (this.#sign !== '') await waitForNextPoll(pace, signal, BACKUP_INTERRUPTED);
     const open = this.#open;
-    for (const copy of open) await copy.look();
+    for (const copy of open) await copy.readJobRow();
     const unchangedMs = performance.now() - this.#since;
     await this.#meter.measure(this.#copies, unchangedMs);
     const sign = [this.#meter.bytes, ...open.map(copy => copy.signOfLife)].join();
     const isStill = sign === this.#sign;
     if (!isStill) [this.#sign, this.#since] = [sign, performance.now()];
-    for (const copy of open) await copy.act(isStill ? unchangedMs : 0);
+    for (const copy of open) await copy.handleJobRow(isStill ? unchangedMs : 0);
     await this.#save();
     await this.#begin(this.#open.filter(({ isDue }) => isDue));
     if (this.#open.length > 0) doing(this.#text());
@@ -73,7 +80,7 @@ export class Copier {
     await underLock(async () => {
       await this.#note.checkOwner();
       for (const copy of due) {
-        if (signal.aborted) throw new DeployError(INTERRUPTED);
+        if (signal.aborted) throw new DeployError(BACKUP_INTERRUPTED);
         doing(`beginning with ${copy.database.name}`);
         await copy.begin();
         await this.#save();

@@ -1,42 +1,49 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError, type Problem } from '../../error.ts';
-import { span } from '../../verify/time-span.ts';
-import { isRunning } from '../backup-jobs.ts';
+import { roughDuration } from '../../verify/time-span.ts';
+import { isJobRunning } from '../backup-jobs.ts';
 import { sqlName } from '../quoting.ts';
 import type { SqlRow } from '../rows.ts';
-import { clause, SqlFailure } from '../sql-failure.ts';
+import { SqlFailure, starrocksMessageClause } from '../sql-failure.ts';
 import type { BackupBucket } from './backup-bucket.ts';
-import { type Begun, beginSnapshot, type LeftOut, lastRow, NO_UTF_8, notCopied } from './begin-snapshot.ts';
+import {
+  beginSnapshot,
+  type ExcludedTables,
+  lastBackupJob,
+  NO_UTF_8_REASON,
+  notCopiedError,
+  type StartedSnapshot,
+} from './begin-snapshot.ts';
 import type { ClusterSql } from './cluster-sql.ts';
-import type { CopiedDatabase, Missing } from './manifest.ts';
-import { countRows, type RowCounts, unchanged } from './row-counts.ts';
-import { readSnapshotInfo, spoiltTables, versionsIn } from './snapshot-info.ts';
-import { begunAt, type Database, progressOf, signOfLife } from './snapshot-job.ts';
+import type { CopiedDatabase, MissingData } from './manifest.ts';
+import { countPartitionRows, currentCounts, type RowCounts } from './row-counts.ts';
+import { readSnapshotInfo, snapshotPartitionVersions, tablesWithGarbledNames } from './snapshot-info.ts';
+import { type Database, jobProgress, progressFingerprint, snapshotStartTime } from './snapshot-job.ts';
 
-export interface Copying {
+export interface JobContext {
   readonly sql: ClusterSql;
   readonly repository: string;
   /** Runs `work` under the cluster's lock, so that no deploy runs meanwhile. */
   readonly underLock: <T>(work: () => Promise<T>) => Promise<T>;
   readonly doing: (what: string) => void;
   readonly signal: AbortSignal;
-  readonly pace: Pace;
+  readonly pace: JobPolling;
 }
 
-export interface ToBucket extends Copying {
+export interface CopyContext extends JobContext {
   readonly bucket: BackupBucket;
 }
 
-export interface Pace {
+export interface JobPolling {
   readonly pollMs: number;
   /** A job that shows an error and no progress for so long will not succeed. */
   readonly stillMs: number;
 }
 
-export interface Copy extends CopiedDatabase {
+export interface FinishedCopy extends CopiedDatabase {
   /** The row counts of the partitions that were counted at the version that the snapshot holds. */
   readonly rows: RowCounts;
-  readonly missing: readonly Missing[];
+  readonly missing: readonly MissingData[];
   /** An interrupted run began this copy. */
   readonly resumed: boolean;
 }
@@ -50,7 +57,7 @@ interface Failure {
 
 const TRIES = 2;
 /** A BE phase that shows no error may stall this many times `stillMs`. The leader's own phases take only seconds. */
-const WORK_TIMES = 6;
+const BE_WORK_FACTOR = 6;
 
 /**
  * The copy of one database into the bucket. Resumes the snapshot of an interrupted run, and retries once if StarRocks
@@ -59,22 +66,22 @@ const WORK_TIMES = 6;
 export class DatabaseCopy {
   readonly database: Database;
   /** null while no snapshot is in progress. */
-  begun: Begun | null;
+  begun: StartedSnapshot | null;
   /** The result; null until the copy has ended. */
-  end: Copy | Failure | null = null;
+  end: FinishedCopy | Failure | null = null;
   /** The current activity, for the progress display. */
   doing = 'beginning';
   /** The error of a task that StarRocks is retrying. */
   error: string | null = null;
   /** Whether the database needs a snapshot and no other job blocks it. */
   isDue = false;
-  readonly #to: ToBucket;
+  readonly #to: CopyContext;
   #row: SqlRow | undefined;
   #tries = 0;
-  #without: LeftOut | null = null;
+  #without: ExcludedTables | null = null;
 
   /** @param begun the snapshot that an interrupted run began, if any */
-  constructor(database: Database, begun: Begun | null, to: ToBucket) {
+  constructor(database: Database, begun: StartedSnapshot | null, to: CopyContext) {
     this.database = database;
     this.begun = begun;
     this.#to = to;
@@ -82,7 +89,7 @@ export class DatabaseCopy {
 
   /** Changes while the job makes progress. */
   get signOfLife(): string {
-    return `${this.#row?.['SnapshotName']} ${signOfLife(this.#row ?? {})}`;
+    return `${this.#row?.['SnapshotName']} ${progressFingerprint(this.#row ?? {})}`;
   }
 
   get isUploading(): boolean {
@@ -90,17 +97,17 @@ export class DatabaseCopy {
   }
 
   /** Reads the row of the last job. */
-  look(): Promise<void> {
+  readJobRow(): Promise<void> {
     return this.#alone(async () => {
-      this.#row = await lastRow(this.#to.sql, this.database);
+      this.#row = await lastBackupJob(this.#to.sql, this.database);
     });
   }
 
   /**
-   * Reacts to the row that `look` has read.
+   * Reacts to the row that `readJobRow` has read.
    * @param stillMs for how long no job has made progress
    */
-  act(stillMs: number): Promise<void> {
+  handleJobRow(stillMs: number): Promise<void> {
     return this.#alone(() => (this.begun === null ? this.#awaitTurn(stillMs) : this.#follow(this.begun, stillMs)));
   }
 
@@ -120,7 +127,7 @@ export class DatabaseCopy {
     } catch (error) {
       // Somebody may have dropped it meanwhile.
       if (error instanceof SqlFailure && /^(refused|does-not-exist)$/.test(error.fault))
-        this.end = { error: notCopied(this.database, clause(error.message)) };
+        this.end = { error: notCopiedError(this.database, starrocksMessageClause(error.message)) };
       else if (error instanceof DeployError && error.problem.code === 'E_BACKUP') this.end = { error };
       else throw error;
     }
@@ -129,21 +136,21 @@ export class DatabaseCopy {
   /** StarRocks runs one job of a database at a time. */
   async #awaitTurn(stillMs: number): Promise<void> {
     const row = this.#row;
-    this.isDue = row === undefined || !isRunning(row);
+    this.isDue = row === undefined || !isJobRunning(row);
     if (row === undefined || this.isDue) return;
     const { SnapshotName: other = '', State: state } = row;
     this.doing = `waiting until the backup ${other} has ended`;
     const why = this.#overdue(row, stillMs);
     if (why === null) return;
     // FE metadata restored from a backup contains that backup's own job, which stays pending for ever.
-    if (state === 'PENDING' && begunAt(other) !== null) return this.#cancel();
+    if (state === 'PENDING' && snapshotStartTime(other) !== null) return this.#cancel();
     const hint = `If nobody needs it, run \`CANCEL BACKUP FROM ${this.database.name}\`, and back up again.`;
-    throw notCopied(this.database, `the backup ${other} is in the way, and ${why}`, hint);
+    throw notCopiedError(this.database, `the backup ${other} is in the way, and ${why}`, hint);
   }
 
-  async #follow(begun: Begun, stillMs: number): Promise<void> {
+  async #follow(begun: StartedSnapshot, stillMs: number): Promise<void> {
     const row = this.#row;
-    const now = row?.['SnapshotName'] === begun.snapshot ? progressOf(row, stillMs >= this.#to.pace.stillMs) : null;
+    const now = row?.['SnapshotName'] === begun.snapshot ? jobProgress(row, stillMs >= this.#to.pace.stillMs) : null;
     // StarRocks remembers only the last job of a database, so the bucket may have the snapshot all the same.
     if (row === undefined || now === null)
       return this.#finish(begun, 'another backup or a restore has taken its place');
@@ -162,14 +169,14 @@ export class DatabaseCopy {
 
   /** Returns a reason if the job has stalled for too long, even without an error; otherwise null. */
   #overdue({ State: state = '' }: SqlRow, stillMs: number): string | null {
-    const limitMs = (/^(SNAPSHOTING|UPLOADING)$/.test(state) ? WORK_TIMES : 1) * this.#to.pace.stillMs;
-    return stillMs < limitMs ? null : `it has stayed in ${state} without progress for ${span(limitMs / 1000)}`;
+    const limitMs = (/^(SNAPSHOTING|UPLOADING)$/.test(state) ? BE_WORK_FACTOR : 1) * this.#to.pace.stillMs;
+    return stillMs < limitMs ? null : `it has stayed in ${state} without progress for ${roughDuration(limitMs / 1000)}`;
   }
 
   async #giveUp(why: string, { State: state }: SqlRow): Promise<void> {
     await this.#cancel();
     if (state !== 'UPLOADING') return this.#again(why);
-    this.end = { error: notCopied(this.database, why, BUCKET_HINT), upload: why };
+    this.end = { error: notCopiedError(this.database, why, BUCKET_HINT), upload: why };
   }
 
   async #cancel(): Promise<void> {
@@ -177,13 +184,13 @@ export class DatabaseCopy {
   }
 
   #again(why: string): void {
-    if (this.#tries >= TRIES) throw notCopied(this.database, why);
+    if (this.#tries >= TRIES) throw notCopiedError(this.database, why);
     [this.begun, this.doing, this.error] = [null, 'beginning again', null];
   }
 
-  async #counted(begun: Begun): Promise<RowCounts> {
+  async #counted(begun: StartedSnapshot): Promise<RowCounts> {
     if (begun.rows !== undefined) return begun.rows;
-    const rows = await countRows(this.#to.sql, this.database.name, begun.tables);
+    const rows = await countPartitionRows(this.#to.sql, this.database.name, begun.tables);
     this.begun = { ...begun, rows };
     return rows;
   }
@@ -192,23 +199,28 @@ export class DatabaseCopy {
    * Reads from the snapshot itself which tables and versions it holds.
    * @param absent the reason to give if the bucket does not have the snapshot
    */
-  async #finish(begun: Begun, absent: string): Promise<void> {
+  async #finish(begun: StartedSnapshot, absent: string): Promise<void> {
     const { snapshot } = begun;
     const info = await readSnapshotInfo(this.#to.bucket, snapshot);
     if (info === null) return this.#again(absent);
     const { timestamp } = info;
-    const spoilt = spoiltTables(info, begun.tables);
+    const spoilt = tablesWithGarbledNames(info, begun.tables);
     if (spoilt !== null) {
-      this.#without = { tables: [...(this.#without?.tables ?? []), ...spoilt], why: NO_UTF_8 };
-      return this.#again(NO_UTF_8);
+      this.#without = { tables: [...(this.#without?.tables ?? []), ...spoilt], why: NO_UTF_8_REASON };
+      return this.#again(NO_UTF_8_REASON);
     }
-    const versions = versionsIn(info);
+    const versions = snapshotPartitionVersions(info);
     const absentees = begun.tables.filter(table => !versions.has(table));
     const why = 'StarRocks has left it out of the snapshot';
     this.end = {
-      ...{ snapshot, timestamp, as_of: (begunAt(snapshot) ?? new Date()).toISOString(), resumed: this.#tries === 0 },
+      ...{
+        snapshot,
+        timestamp,
+        as_of: (snapshotStartTime(snapshot) ?? new Date()).toISOString(),
+        resumed: this.#tries === 0,
+      },
       tables: begun.tables.filter(table => versions.has(table)),
-      rows: unchanged(await this.#counted(begun), versions),
+      rows: currentCounts(await this.#counted(begun), versions),
       missing: [...begun.missing, ...absentees.map(table => ({ what: `${this.database.name}.${table}`, why }))],
     };
   }
@@ -218,12 +230,16 @@ export class DatabaseCopy {
  * Waits for one polling interval.
  * @throws DeployError as soon as the run is cancelled; StarRocks' job continues
  */
-export async function pause({ pollMs }: Pace, signal: AbortSignal, interrupted: Omit<Problem, 'host'>): Promise<void> {
+export async function waitForNextPoll(
+  { pollMs }: JobPolling,
+  signal: AbortSignal,
+  interrupted: Omit<Problem, 'host'>,
+): Promise<void> {
   await sleep(pollMs, undefined, { signal }).catch(() => undefined);
   if (signal.aborted) throw new DeployError(interrupted);
 }
 
-export const INTERRUPTED = {
+export const BACKUP_INTERRUPTED = {
   code: 'E_CANCELLED',
   step: 'backup',
   message: 'The run was interrupted before its backup was complete.',

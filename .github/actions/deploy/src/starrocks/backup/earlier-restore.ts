@@ -1,13 +1,13 @@
 import type { ClusterSql } from './cluster-sql.ts';
 import { readPartitions } from './partitions.ts';
-import { lastRestore } from './restore-job.ts';
-import { beside, type Part, type Present, type Restoring } from './restore-plan.ts';
+import { lastRestoreJob } from './restore-job.ts';
+import { type ExistingTables, type RestorePlan, type RestoreScope, withRestoredSuffix } from './restore-plan.ts';
 import type { RowCounts } from './row-counts.ts';
 
-interface Seen {
+interface RestoreSituation {
   readonly sql: ClusterSql;
-  readonly part: Part;
-  readonly present: Present;
+  readonly part: RestoreScope;
+  readonly present: ExistingTables;
   /** The row counts that the backup recorded for this database. */
   readonly counts: RowCounts;
   /** Another cluster has made the backup, so its ids mean nothing here. */
@@ -20,15 +20,19 @@ interface Seen {
  * @param plan the plan with the original names
  * @returns the plan with the names that the earlier run used; null if this run must start the restore
  */
-export async function begunBefore(plan: Restoring, seen: Seen): Promise<Restoring | null> {
-  for (const one of seen.part.kind === 'all' ? [plan] : [beside(plan), plan]) if (await isBegun(one, seen)) return one;
+export async function findEarlierRestore(plan: RestorePlan, seen: RestoreSituation): Promise<RestorePlan | null> {
+  for (const one of seen.part.kind === 'all' ? [plan] : [withRestoredSuffix(plan), plan])
+    if (await isBegun(one, seen)) return one;
   return null;
 }
 
-async function isBegun(plan: Restoring, { sql, part, present, counts, isForeign }: Seen): Promise<boolean> {
+async function isBegun(
+  plan: RestorePlan,
+  { sql, part, present, counts, isForeign }: RestoreSituation,
+): Promise<boolean> {
   const there = present.get(plan.to);
   if (there === undefined) return false;
-  const { Label: label, State: state } = (await lastRestore(sql, plan.to)) ?? {};
+  const { Label: label, State: state } = (await lastRestoreJob(sql, plan.to)) ?? {};
   if (label !== plan.snapshot || state === 'CANCELLED') return false;
   // In its first seconds, a job has made no table yet.
   if (state === 'PENDING' && there.length === 0) return part.kind !== 'table';

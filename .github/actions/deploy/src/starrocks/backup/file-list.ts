@@ -5,14 +5,14 @@ import type { BackupBucket } from './backup-bucket.ts';
 import type { FileList, StoredObject } from './manifest.ts';
 
 /** A snapshot, and the backup whose folder holds its file list. */
-export interface Listed {
+export interface SnapshotLocation {
   readonly bucket: BackupBucket;
   readonly backup: string;
   readonly snapshot: string;
 }
 
 /** About 4 MB of text. */
-const PART = 20_000;
+const OBJECTS_PER_PART = 20_000;
 
 /** Returns the name of a part of the file list, relative to the backup's folder. */
 const partName = (snapshot: string, at: number): string => `files/${snapshot}.${String(at).padStart(5, '0')}.tsv.gz`;
@@ -24,7 +24,10 @@ const sha256Of = (bytes: Buffer): string => createHash('sha256').update(bytes).d
  * @param begin a prefix of their names
  * @throws DeployError E_STORAGE, also if the listing is not sorted by name as in S3: a comparison would miss objects
  */
-export async function* presentObjects({ bucket, snapshot }: Listed, begin = ''): AsyncGenerator<StoredObject[]> {
+export async function* objectsInBucket(
+  { bucket, snapshot }: SnapshotLocation,
+  begin = '',
+): AsyncGenerator<StoredObject[]> {
   let last = '';
   for await (const page of bucket.snapshotObjects(snapshot, begin)) {
     for (const { name } of page) {
@@ -48,7 +51,7 @@ const UNORDERED = {
  * @param see is called for each object
  */
 export async function writeFileList(
-  listed: Listed,
+  listed: SnapshotLocation,
   see: (object: StoredObject) => void,
 ): Promise<Pick<FileList, 'objects' | 'bytes' | 'parts'>> {
   const { bucket, backup, snapshot } = listed;
@@ -64,14 +67,14 @@ export async function writeFileList(
     parts.push({ last: Buffer.from(last).toString(), sha256: sha256Of(packed) });
     held = [];
   };
-  for await (const page of presentObjects(listed)) {
+  for await (const page of objectsInBucket(listed)) {
     for (const object of page) {
       see(object);
       bytes += object.size;
     }
     objects += page.length;
     held.push(...page);
-    if (held.length >= PART) await flush();
+    if (held.length >= OBJECTS_PER_PART) await flush();
   }
   await flush();
   return { objects, bytes, parts };
@@ -81,8 +84,8 @@ export async function writeFileList(
  * Yields the objects of a file list, part by part. For a missing or changed part, yields the part's name instead.
  * @param begin a prefix of their names
  */
-export async function* listedObjects(
-  { bucket, backup, snapshot }: Listed,
+export async function* objectsInFileList(
+  { bucket, backup, snapshot }: SnapshotLocation,
   { parts }: FileList,
   begin: string,
 ): AsyncGenerator<StoredObject[] | string> {

@@ -1,8 +1,8 @@
-import { someNames } from '#compiler/diagnostics/counted.ts';
-import type { Sealed } from './sealed-archive.ts';
+import { abbreviateList } from '#compiler/diagnostics/counted.ts';
+import type { EncryptedArchive } from './sealed-archive.ts';
 
 /** An image of the metadata of the FEs. */
-export interface SavedMetadata extends Sealed {
+export interface SavedMetadata extends EncryptedArchive {
   /** The machine whose FE had it. */
   readonly host: string;
   /** The last entry of the journal that it holds. */
@@ -26,11 +26,11 @@ export interface FileList {
   /** By table, the prefix of its objects' names. */
   readonly folders: Readonly<Record<string, string>>;
   /** Files that were missing already when the run listed the snapshot. */
-  readonly gaps: readonly Loss[];
+  readonly gaps: readonly FileLoss[];
 }
 
 /** Objects that are missing from the bucket or have changed. */
-export interface Loss {
+export interface FileLoss {
   /** The table that needs these objects; null if every table does. */
   readonly table: string | null;
   readonly count: number;
@@ -51,12 +51,12 @@ export interface CopiedDatabase {
 }
 
 /** The format that this release writes. */
-export const FORMAT = 2;
+export const MANIFEST_FORMAT = 2;
 
 /** Describes a backup. It is written last: without it there is no backup, whatever else the bucket holds. */
-export interface Manifest {
+export interface BackupManifest {
   /** Format 1 has no file lists and no cluster id. */
-  readonly format: 1 | typeof FORMAT;
+  readonly format: 1 | typeof MANIFEST_FORMAT;
   /** The folder of the backup: when it was begun, as `20261224T010000Z`. */
   readonly name: string;
   readonly cluster: string;
@@ -71,21 +71,21 @@ export interface Manifest {
   /** The other objects in its folder. Absent in format 1. */
   readonly objects?: readonly StoredObject[];
   /** Databases and tables whose data is not in it, each with the reason. */
-  readonly missing: readonly Missing[];
+  readonly missing: readonly MissingData[];
   /** Absent if it could not be copied. */
   readonly metadata?: SavedMetadata;
   /** Where StarRocks' snapshot of the whole cluster is; only if the data is on object storage. */
   readonly cluster_snapshot?: string;
 }
 
-export interface Missing {
+export interface MissingData {
   /** `sales` or `sales.orders` */
   readonly what: string;
   readonly why: string;
 }
 
 /** The reason why a backup cannot be trusted. */
-export interface Damage {
+export interface BackupDamage {
   /** A clause. */
   readonly why: string;
   /**
@@ -96,27 +96,27 @@ export interface Damage {
 }
 
 /** A backup in the bucket. */
-export interface Backup extends Manifest {
+export interface Backup extends BackupManifest {
   /** A restore from this backup has returned all expected rows. */
   readonly proven: boolean;
-  readonly damaged?: Damage;
+  readonly damaged?: BackupDamage;
   /** Another cluster of the same name made this backup. Only `markForeignBackups` sets this. */
   readonly foreign?: true;
 }
 
 /** Returns a clause that says what is wrong with a backup; null if no flaw is known. */
-export function flawOf({ damaged, missing }: Backup): string | null {
+export function backupFlaw({ damaged, missing }: Backup): string | null {
   if (damaged !== undefined) return `is damaged: ${damaged.why}`;
   const lacking = missing.map(({ what }) => what);
-  return lacking.length === 0 ? null : `lacks ${someNames(lacking, 3)}`;
+  return lacking.length === 0 ? null : `lacks ${abbreviateList(lacking, 3)}`;
 }
 
 /** Returns the backups that count: those of this cluster that lack nothing and are not damaged. */
 export const goodBackups = (all: readonly Backup[]): Backup[] =>
-  all.filter(one => one.foreign !== true && flawOf(one) === null);
+  all.filter(one => one.foreign !== true && backupFlaw(one) === null);
 
 /** Names of the objects in the folder of a backup. */
-export const OBJECTS = {
+export const BACKUP_OBJECTS = {
   ...{ manifest: 'manifest.json', definitions: 'definitions.sql', rows: 'rows.json' },
   /** Users, grants, views and the like, as JSON. Format 1 has definitions.sql instead. */
   catalog: 'definitions.json',
@@ -137,34 +137,34 @@ export const OBJECTS = {
 export const backupName = (now: Date): string => now.toISOString().replaceAll(/[-:]|\.\d+/g, '');
 
 /** Returns when a backup was begun. */
-export const begunIn = ({ name }: Pick<Manifest, 'name'>): Date =>
+export const backupStartTime = ({ name }: Pick<BackupManifest, 'name'>): Date =>
   new Date(name.replace(/^(....)(..)(..)T(..)(..)(..)Z$/, '$1-$2-$3T$4:$5:$6Z'));
 
 export const isBackupName = (name: string): boolean => /^\d{8}T\d{6}Z$/.test(name);
 
-export const snapshotsOf = ({ databases }: Manifest): string[] =>
+export const snapshotNamesOf = ({ databases }: BackupManifest): string[] =>
   Object.values(databases).map(({ snapshot }) => snapshot);
 
 /** Repositories have names without hyphens. */
 export const repositoryName = (cluster: string): string => `backup_${cluster.replaceAll('-', '_')}`;
 
 /** Replaces a manifest that is lost along with its copy. The contents of that backup are unknown. */
-export const lostManifest = (name: string): Manifest => ({
-  ...{ format: FORMAT, name, cluster: '', release: '', repository: '' },
+export const lostManifestPlaceholder = (name: string): BackupManifest => ({
+  ...{ format: MANIFEST_FORMAT, name, cluster: '', release: '', repository: '' },
   ...{ databases: {}, objects: [], missing: [] },
 });
 
-export const isLost = ({ cluster }: Manifest): boolean => cluster === '';
+export const isManifestLost = ({ cluster }: BackupManifest): boolean => cluster === '';
 
 /** Whether a later release has written this manifest. */
 export const isOfLaterRelease = (text: string): boolean =>
-  Number(/^\s*\{\s*"format":\s*(\d+)/.exec(text)?.[1]) > FORMAT;
+  Number(/^\s*\{\s*"format":\s*(\d+)/.exec(text)?.[1]) > MANIFEST_FORMAT;
 
 /** @returns null if it is no manifest that this release can read */
-export function readManifest(text: string): Manifest | null {
+export function parseBackupManifest(text: string): BackupManifest | null {
   try {
     const found = JSON.parse(text);
-    const isKnown = found?.format === 1 || (found?.format === FORMAT && Array.isArray(found.objects));
+    const isKnown = found?.format === 1 || (found?.format === MANIFEST_FORMAT && Array.isArray(found.objects));
     const isOne = isKnown && found.databases instanceof Object && Array.isArray(found.missing);
     return isOne ? found : null;
   } catch {

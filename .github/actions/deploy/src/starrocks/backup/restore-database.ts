@@ -1,30 +1,31 @@
 import { DeployError } from '../../error.ts';
 import { propertyList, sqlName } from '../quoting.ts';
-import { DATABASES, tablesStatement } from '../replicas.ts';
-import { clause, SqlFailure } from '../sql-failure.ts';
+import { SHOW_PROC_DBS, showTablesStatement } from '../replicas.ts';
+import { SqlFailure, starrocksMessageClause } from '../sql-failure.ts';
 import type { ClusterSql } from './cluster-sql.ts';
-import { type Compared, compareRows } from './compare-rows.ts';
-import type { Copying } from './copy-database.ts';
-import { type Cluster, type Refused, send } from './definitions/change.ts';
-import { type Expiry, holdChanges, readExpiry } from './definitions/table-settings.ts';
+import { compareRows, type RowComparison } from './compare-rows.ts';
+import type { JobContext } from './copy-database.ts';
+import { type Queryable, type RefusedChange, sendChanges } from './definitions/change.ts';
+import { type PartitionExpiry, readExpiry, suspendExpiryChanges } from './definitions/table-settings.ts';
 import { readPartitions } from './partitions.ts';
-import { type RestoreFailure, restoreEnded } from './restore-job.ts';
-import type { Present, Restoring } from './restore-plan.ts';
-import { countRows, type RowCounts } from './row-counts.ts';
+import { type RestoreFailure, waitForRestore } from './restore-job.ts';
+import type { ExistingTables, RestorePlan } from './restore-plan.ts';
+import { countPartitionRows, type RowCounts } from './row-counts.ts';
 import { JOB_LIMIT_SECONDS } from './snapshot-job.ts';
 
-export interface ToRestore extends Pick<Copying, 'sql' | 'repository' | 'underLock' | 'doing' | 'signal' | 'pace'> {
+export interface RestoreContext
+  extends Pick<JobContext, 'sql' | 'repository' | 'underLock' | 'doing' | 'signal' | 'pace'> {
   /** Replicas of each tablet. */
   readonly replicas: number;
 }
 
-export interface Restored {
+export interface RestoredTables {
   /** By the name of the restored table. */
-  readonly tables: ReadonlyMap<string, Compared>;
+  readonly tables: ReadonlyMap<string, RowComparison>;
   /** The kinds of expiry that were switched off, by the name of the restored table. */
-  readonly held: ReadonlyMap<string, Expiry>;
+  readonly held: ReadonlyMap<string, PartitionExpiry>;
   /** The kinds of expiry that StarRocks refused to switch off. */
-  readonly notHeld: readonly Refused[];
+  readonly notHeld: readonly RefusedChange[];
 }
 
 /**
@@ -32,31 +33,37 @@ export interface Restored {
  * @param counts the row counts that the backup recorded for this database
  * @throws DeployError E_ROWS_LOST if a file is missing from the bucket, otherwise E_RESTORE
  */
-export async function restoreDatabase(plan: Restoring, counts: RowCounts, to: ToRestore): Promise<Restored> {
+export async function restoreDatabase(
+  plan: RestorePlan,
+  counts: RowCounts,
+  to: RestoreContext,
+): Promise<RestoredTables> {
   const { sql, underLock } = to;
   await underLock(async () => {
     await sql.query(`CREATE DATABASE IF NOT EXISTS ${sqlName(plan.to)}`);
     // Hours may have passed since planning, and RESTORE overwrites existing tables.
-    const there = (await readPresent(sql)).get(plan.to) ?? [];
+    const there = (await readExistingTables(sql)).get(plan.to) ?? [];
     const taken = plan.isWhole ? there : plan.tables.map(table => table.to).filter(name => there.includes(name));
-    if (taken[0] !== undefined) throw notRestored(plan, `somebody has made ${plan.to}.${taken[0]} meanwhile`);
+    if (taken[0] !== undefined) throw notRestoredError(plan, `somebody has made ${plan.to}.${taken[0]} meanwhile`);
     await sql.query(restoreStatement(plan, to));
   }).catch(error => {
-    throw error instanceof SqlFailure && error.fault === 'refused' ? notRestored(plan, clause(error.message)) : error;
+    throw error instanceof SqlFailure && error.fault === 'refused'
+      ? notRestoredError(plan, starrocksMessageClause(error.message))
+      : error;
   });
   return finishRestore(plan, counts, to);
 }
 
 /** Does the rest of `restoreDatabase` for a RESTORE that has begun, in this run or in an earlier one. */
-export async function finishRestore(plan: Restoring, counts: RowCounts, to: ToRestore): Promise<Restored> {
+export async function finishRestore(plan: RestorePlan, counts: RowCounts, to: RestoreContext): Promise<RestoredTables> {
   const { sql, doing } = to;
-  const failure = await restoreEnded({ database: plan.to, snapshot: plan.snapshot }, to);
-  if (failure !== null) throw failed(plan, failure);
-  const expiry = await hold(sql, plan);
+  const failure = await waitForRestore({ database: plan.to, snapshot: plan.snapshot }, to);
+  if (failure !== null) throw restoreJobError(plan, failure);
+  const expiry = await suspendExpiry(sql, plan);
   doing(`comparing ${plan.to} with the backup`);
   const names = plan.tables.map(table => table.to);
   const partitions = await readPartitions(sql, plan.to);
-  const rows = await countRows(sql, plan.to, names);
+  const rows = await countPartitionRows(sql, plan.to, names);
   const tables = plan.tables.map(({ from, to: name }) => {
     const now = { name, partitions: partitions.get(name), rows: rows[name] ?? {} };
     return [name, compareRows({ name: from, before: counts[from] ?? {} }, now)] as const;
@@ -65,10 +72,10 @@ export async function finishRestore(plan: Restoring, counts: RowCounts, to: ToRe
 }
 
 /** Returns all tables and views of all databases. RESTORE would overwrite any of them. */
-export async function readPresent(sql: Cluster): Promise<Present> {
+export async function readExistingTables(sql: Queryable): Promise<ExistingTables> {
   const found = new Map<string, readonly string[]>();
-  for (const { DbId: id = '', DbName: name = '' } of await sql.query(DATABASES)) {
-    const rows = await sql.query(tablesStatement(id));
+  for (const { DbId: id = '', DbName: name = '' } of await sql.query(SHOW_PROC_DBS)) {
+    const rows = await sql.query(showTablesStatement(id));
     found.set(
       name,
       rows.map(({ TableName: table = '' }) => table),
@@ -77,7 +84,7 @@ export async function readPresent(sql: Cluster): Promise<Present> {
   return found;
 }
 
-function restoreStatement(plan: Restoring, { repository, replicas }: ToRestore): string {
+function restoreStatement(plan: RestorePlan, { repository, replicas }: RestoreContext): string {
   const tables = plan.tables.map(({ from, to, partition }) =>
     [
       sqlName(from),
@@ -98,22 +105,22 @@ function restoreStatement(plan: Restoring, { repository, replicas }: ToRestore):
 }
 
 /** Without this, StarRocks would delete the partitions beyond the table's retention minutes after the restore. */
-async function hold(sql: ClusterSql, plan: Restoring): Promise<Pick<Restored, 'held' | 'notHeld'>> {
-  const held = new Map<string, Expiry>();
-  const notHeld: Refused[] = [];
+async function suspendExpiry(sql: ClusterSql, plan: RestorePlan): Promise<Pick<RestoredTables, 'held' | 'notHeld'>> {
+  const held = new Map<string, PartitionExpiry>();
+  const notHeld: RefusedChange[] = [];
   for (const { to: table } of plan.tables) {
     const name = { database: plan.to, table };
     const expiry = await readExpiry(sql, name);
-    const refused = await send(sql, holdChanges(name, expiry));
+    const refused = await sendChanges(sql, suspendExpiryChanges(name, expiry));
     if (refused.length === 0) held.set(table, expiry);
     notHeld.push(...refused);
   }
   return { held, notHeld };
 }
 
-const failed = (plan: Restoring, { kind, why }: RestoreFailure): DeployError =>
+const restoreJobError = (plan: RestorePlan, { kind, why }: RestoreFailure): DeployError =>
   kind === 'failed'
-    ? notRestored(plan, why)
+    ? notRestoredError(plan, why)
     : new DeployError({
         code: 'E_ROWS_LOST',
         step: `restore ${plan.from}`,
@@ -122,7 +129,7 @@ const failed = (plan: Restoring, { kind, why }: RestoreFailure): DeployError =>
         detail: [why],
       });
 
-const notRestored = ({ from }: Restoring, why: string): DeployError =>
+const notRestoredError = ({ from }: RestorePlan, why: string): DeployError =>
   new DeployError({
     code: 'E_RESTORE',
     step: `restore ${from}`,

@@ -1,9 +1,9 @@
-import { span } from '../../verify/time-span.ts';
+import { roughDuration } from '../../verify/time-span.ts';
 import { sqlName } from '../quoting.ts';
 import type { SqlRow } from '../rows.ts';
 import type { ClusterSql } from './cluster-sql.ts';
-import { type Copying, pause } from './copy-database.ts';
-import { JOB_LIMIT_SECONDS, progressOf, signOfLife, taskErrors, unfinishedTasks } from './snapshot-job.ts';
+import { type JobContext, waitForNextPoll } from './copy-database.ts';
+import { JOB_LIMIT_SECONDS, jobProgress, progressFingerprint, taskErrors, unfinishedTasks } from './snapshot-job.ts';
 
 /** Why a restore has ended without its tables. `lost`: the bucket lacks a file of the snapshot. */
 export interface RestoreFailure {
@@ -12,14 +12,14 @@ export interface RestoreFailure {
 }
 
 /** The BEs' errors for a missing data file, tablet, header, or file of changed columns. They would retry for ever. */
-const LOST =
+const MISSING_FILE_ERROR =
   /No such file or directory|get nothing from remote path|fail to find header or meta file|file: \S+ does not exist/;
 
 /** StarRocks makes all tablets before it leaves PENDING, so it gets this many times `stillMs` for that. */
-const PENDING_TIMES = 6;
+const PENDING_FACTOR = 6;
 
 /** Returns the last restore of a database; undefined if there was none. Only the leader knows its tasks. */
-export const lastRestore = async (sql: ClusterSql, database: string): Promise<SqlRow | undefined> =>
+export const lastRestoreJob = async (sql: ClusterSql, database: string): Promise<SqlRow | undefined> =>
   (await sql.ofLeader(`SHOW RESTORE FROM ${sqlName(database)}`))[0];
 
 /**
@@ -27,27 +27,27 @@ export const lastRestore = async (sql: ClusterSql, database: string): Promise<Sq
  * @returns null if StarRocks has finished it
  * @throws DeployError E_CANCELLED if the run is cancelled; StarRocks goes on
  */
-export async function restoreEnded(
+export async function waitForRestore(
   { database, snapshot }: { readonly database: string; readonly snapshot: string },
-  { sql, pace, signal, doing }: Pick<Copying, 'sql' | 'pace' | 'signal' | 'doing'>,
+  { sql, pace, signal, doing }: Pick<JobContext, 'sql' | 'pace' | 'signal' | 'doing'>,
 ): Promise<RestoreFailure | null> {
   let [sign, since, tasks] = ['', 0, 0];
   for (;;) {
-    const row = await lastRestore(sql, database);
+    const row = await lastRestoreJob(sql, database);
     if (row?.['Label'] !== snapshot) return { kind: 'failed', why: 'StarRocks shows no such job' };
-    if (signOfLife(row) !== sign) [sign, since] = [signOfLife(row), performance.now()];
+    if (progressFingerprint(row) !== sign) [sign, since] = [progressFingerprint(row), performance.now()];
     const stillMs = performance.now() - since;
-    const now = progressOf(row, stillMs >= pace.stillMs);
+    const now = jobProgress(row, stillMs >= pace.stillMs);
     if (now.kind === 'finished') return null;
-    const lost = taskErrors(row).find(error => LOST.test(error));
+    const lost = taskErrors(row).find(error => MISSING_FILE_ERROR.test(error));
     const state = row['State'] ?? '';
-    const limitMs = state === 'PENDING' ? PENDING_TIMES * pace.stillMs : 1000 * JOB_LIMIT_SECONDS;
+    const limitMs = state === 'PENDING' ? PENDING_FACTOR * pace.stillMs : 1000 * JOB_LIMIT_SECONDS;
     if (now.kind !== 'running' || lost !== undefined || stillMs >= limitMs) {
       if (now.kind !== 'cancelled') await sql.query(`CANCEL RESTORE FROM ${sqlName(database)}`);
       if (lost !== undefined) return { kind: 'lost', why: lost };
       return {
         kind: 'failed',
-        why: now.kind === 'running' ? `it stayed in ${state} for ${span(limitMs / 1000)}` : now.why,
+        why: now.kind === 'running' ? `it stayed in ${state} for ${roughDuration(limitMs / 1000)}` : now.why,
       };
     }
     const left = state === 'DOWNLOADING' ? unfinishedTasks(row).length : 0;
@@ -56,7 +56,7 @@ export async function restoreEnded(
     doing(
       `restoring ${database}: ${now.error === null ? `${state.toLowerCase()}${share}` : `trying again: ${now.error}`}`,
     );
-    await pause(pace, signal, RESTORE_INTERRUPTED);
+    await waitForNextPoll(pace, signal, RESTORE_INTERRUPTED);
   }
 }
 

@@ -1,10 +1,10 @@
-import { nearest } from '#compiler/diagnostics/nearest.ts';
+import { nearestMatch } from '#compiler/diagnostics/nearest.ts';
 import { DeployError } from '../../error.ts';
 import { sqlName } from '../quoting.ts';
-import type { CopiedDatabase, Manifest } from './manifest.ts';
+import type { BackupManifest, CopiedDatabase } from './manifest.ts';
 
 /** The names of all tables and views that the cluster has now, by database. */
-export type Present = ReadonlyMap<string, readonly string[]>;
+export type ExistingTables = ReadonlyMap<string, readonly string[]>;
 
 /** A table's name in the backup, and the name that it is restored under. */
 interface RestoredTable {
@@ -15,7 +15,7 @@ interface RestoredTable {
 }
 
 /** The plan for one RESTORE statement. It never overwrites a table. */
-export interface Restoring extends Pick<CopiedDatabase, 'snapshot' | 'timestamp' | 'as_of'> {
+export interface RestorePlan extends Pick<CopiedDatabase, 'snapshot' | 'timestamp' | 'as_of'> {
   /** The database in the backup. */
   readonly from: string;
   /** The database that it is restored into. */
@@ -26,28 +26,28 @@ export interface Restoring extends Pick<CopiedDatabase, 'snapshot' | 'timestamp'
 }
 
 /** The part of a backup that the user asks to restore. */
-export type Part =
+export type RestoreScope =
   /** Includes users and all other cluster-wide definitions. `databases` is null for every database. */
   | { readonly kind: 'all'; readonly databases: readonly string[] | null }
   | { readonly kind: 'database'; readonly database: string }
   | { readonly kind: 'table'; readonly database: string; readonly table: string };
 
 /** The argument that restores every database, with users, grants and views, onto an empty cluster. */
-export const ALL = 'all';
+export const RESTORE_ALL = 'all';
 
 /** The suffix of a table or database that is restored next to an existing one. */
-export const BESIDE = '_restored';
+export const RESTORED_SUFFIX = '_restored';
 
 /**
  * @param what `all`, a database, or a table as `sales.orders`; names may be in backquotes, as in SQL
  * @param databases the value of `--databases`
  * @throws DeployError E_INPUT if `databases` is given with anything but `all`
  */
-export function readPart(what: string, databases: readonly string[] | null = null): Part {
-  if (what === ALL) return { kind: 'all', databases };
+export function parseRestoreScope(what: string, databases: readonly string[] | null = null): RestoreScope {
+  if (what === RESTORE_ALL) return { kind: 'all', databases };
   if (databases !== null) {
-    const hint = `Leave out \`--databases\`, or write \`${ALL}\` in place of ${what}.`;
-    throw new DeployError({ code: 'E_INPUT', message: `Only \`${ALL}\` takes a choice of databases.`, hint });
+    const hint = `Leave out \`--databases\`, or write \`${RESTORE_ALL}\` in place of ${what}.`;
+    throw new DeployError({ code: 'E_INPUT', message: `Only \`${RESTORE_ALL}\` takes a choice of databases.`, hint });
   }
   // The name of a database has no dot.
   const [first = '', ...rest] = what.split('.');
@@ -60,10 +60,10 @@ export function readPart(what: string, databases: readonly string[] | null = nul
 const unquoted = (name: string): string => /^`(.+)`$/s.exec(name)?.[1]?.replaceAll('``', '`') ?? name;
 
 /** Returns `all`, `sales` or `sales.orders`. */
-export const partName = (part: Part): string =>
-  part.kind === 'all' ? ALL : part.kind === 'database' ? part.database : `${part.database}.${part.table}`;
+export const restoreScopeName = (part: RestoreScope): string =>
+  part.kind === 'all' ? RESTORE_ALL : part.kind === 'database' ? part.database : `${part.database}.${part.table}`;
 
-export const hasDatabase = (part: Part, name: string): boolean =>
+export const scopeHasDatabase = (part: RestoreScope, name: string): boolean =>
   part.kind === 'all' ? (part.databases?.includes(name) ?? true) : part.database === name;
 
 /**
@@ -71,15 +71,21 @@ export const hasDatabase = (part: Part, name: string): boolean =>
  * @param withoutData databases of which the backup has only definitions
  * @throws DeployError E_RESTORE if the backup lacks the part
  */
-export function asItWas(part: Part, { name, databases }: Manifest, withoutData: readonly string[] = []): Restoring[] {
+export function plansUnderOriginalNames(
+  part: RestoreScope,
+  { name, databases }: BackupManifest,
+  withoutData: readonly string[] = [],
+): RestorePlan[] {
   const copies = Object.entries(databases);
   const known = [...new Set([...Object.keys(databases), ...withoutData])];
   const tables = copies.flatMap(([database, copied]) => copied.tables.map(table => `${database}.${table}`));
   const names = part.kind === 'table' ? tables : known;
-  const absent = (part.kind === 'all' ? (part.databases ?? []) : [partName(part)]).find(one => !names.includes(one));
+  const absent = (part.kind === 'all' ? (part.databases ?? []) : [restoreScopeName(part)]).find(
+    one => !names.includes(one),
+  );
   if (absent !== undefined) {
-    const meant = nearest(absent, [...known, ...tables]);
-    throw refuse(
+    const meant = nearestMatch(absent, [...known, ...tables]);
+    throw restoreError(
       `The backup ${name} has no database and no table ${absent}.`,
       meant === undefined
         ? `It has the databases ${known.join(', ') || 'of an empty cluster'}. Write a table as DATABASE.TABLE.`
@@ -87,7 +93,7 @@ export function asItWas(part: Part, { name, databases }: Manifest, withoutData: 
     );
   }
   return copies
-    .filter(([database]) => hasDatabase(part, database))
+    .filter(([database]) => scopeHasDatabase(part, database))
     .map(([database, { snapshot, timestamp, as_of, tables: all }]) => ({
       ...{ snapshot, timestamp, as_of, from: database, to: database, isWhole: part.kind !== 'table' },
       tables: (part.kind === 'table' ? [part.table] : all).map(table => ({ from: table, to: table })),
@@ -95,12 +101,12 @@ export function asItWas(part: Part, { name, databases }: Manifest, withoutData: 
 }
 
 /** Returns the same plan with the names to use when the original names are taken. */
-export const beside = (plan: Restoring): Restoring =>
+export const withRestoredSuffix = (plan: RestorePlan): RestorePlan =>
   plan.isWhole
-    ? { ...plan, to: `${plan.to}${BESIDE}`, isWhole: false }
-    : { ...plan, tables: plan.tables.map(({ from }) => ({ from, to: `${from}${BESIDE}` })) };
+    ? { ...plan, to: `${plan.to}${RESTORED_SUFFIX}`, isWhole: false }
+    : { ...plan, tables: plan.tables.map(({ from }) => ({ from, to: `${from}${RESTORED_SUFFIX}` })) };
 
-export const isBeside = ({ from, to, tables }: Restoring): boolean =>
+export const restoresAsCopy = ({ from, to, tables }: RestorePlan): boolean =>
   from !== to || tables.some(table => table.from !== table.to);
 
 /**
@@ -108,8 +114,8 @@ export const isBeside = ({ from, to, tables }: Restoring): boolean =>
  * @param plans from `plansUnderOriginalNames`, without those that an earlier run has restored
  * @throws DeployError E_RESTORE if no name is free
  */
-export function planRestore(part: Part, plans: readonly Restoring[], present: Present): Restoring[] {
-  const takenIn = ({ to, tables }: Restoring): string | undefined => {
+export function planRestore(part: RestoreScope, plans: readonly RestorePlan[], present: ExistingTables): RestorePlan[] {
+  const takenIn = ({ to, tables }: RestorePlan): string | undefined => {
     const there = present.get(to) ?? [];
     if (part.kind !== 'table') return there.length > 0 ? to : undefined;
     return tables.filter(table => there.includes(table.to)).map(table => `${to}.${table.to}`)[0];
@@ -117,14 +123,14 @@ export function planRestore(part: Part, plans: readonly Restoring[], present: Pr
   const taken = plans.flatMap(plan => takenIn(plan) ?? []);
   if (taken.length === 0) return [...plans];
   if (part.kind === 'all') {
-    throw refuse(
-      `The cluster has tables in ${taken.join(', ')}, which \`${ALL}\` would write over. Nothing was restored.`,
+    throw restoreError(
+      `The cluster has tables in ${taken.join(', ')}, which \`${RESTORE_ALL}\` would write over. Nothing was restored.`,
       'Choose the other databases with `--databases`. Or restore one database or table: it comes back beside what is there.',
     );
   }
-  const [also] = plans.flatMap(plan => takenIn(beside(plan)) ?? []);
-  if (also === undefined) return plans.map(beside);
-  throw refuse(
+  const [also] = plans.flatMap(plan => takenIn(withRestoredSuffix(plan)) ?? []);
+  if (also === undefined) return plans.map(withRestoredSuffix);
+  throw restoreError(
     `${also} is there already, perhaps from an earlier restore. Nothing was restored.`,
     `Rename it, or delete it by yourself (DROP ${part.kind.toUpperCase()}).`,
   );
@@ -135,7 +141,7 @@ export function planRestore(part: Part, plans: readonly Restoring[], present: Pr
  * releases show it, and 4.1 fails to once it holds a database.
  * @returns null if the database or table exists
  */
-export function recoverAdvice(part: Part, present: Present): string | null {
+export function recoverAdvice(part: RestoreScope, present: ExistingTables): string | null {
   if (part.kind === 'all') return null;
   const tables = present.get(part.database);
   const isTable = part.kind === 'table' && tables !== undefined;
@@ -144,10 +150,11 @@ export function recoverAdvice(part: Part, present: Present): string | null {
   return `If ${names.join('.')} was dropped in the last day, StarRocks still has it, with its newest rows and its grants. First try this, which needs the name to be free: RECOVER ${isTable ? 'TABLE' : 'DATABASE'} ${sqlName(...names)};`;
 }
 
-const refuse = (message: string, hint: string): DeployError => new DeployError({ code: 'E_RESTORE', message, hint });
+const restoreError = (message: string, hint: string): DeployError =>
+  new DeployError({ code: 'E_RESTORE', message, hint });
 
 /** Returns the table, as `sales.orders`, of which this plan restores a copy; null if it restores no copy of a table. */
-export const besideOf = ({ from, tables }: Restoring): string | null => {
+export const swappableTable = ({ from, tables }: RestorePlan): string | null => {
   const [table] = tables;
   return table === undefined || table.from === table.to ? null : `${from}.${table.from}`;
 };

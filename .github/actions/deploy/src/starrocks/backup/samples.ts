@@ -1,9 +1,9 @@
 import type { BackupBucket } from './backup-bucket.ts';
-import type { Sample } from './choose-sample.ts';
+import type { SamplePartition } from './choose-sample.ts';
 import type { ClusterSql } from './cluster-sql.ts';
-import type { Manifest } from './manifest.ts';
+import type { BackupManifest } from './manifest.ts';
 import { readPartitions } from './partitions.ts';
-import { isUnchanged, type RowCounts } from './row-counts.ts';
+import { isCountCurrent, type RowCounts } from './row-counts.ts';
 
 interface Sizes {
   /** Bytes of a partition, and of its whole table. */
@@ -36,12 +36,12 @@ async function sizesIn(bucket: BackupBucket, snapshot: string): Promise<Readonly
  * Returns the partitions of a backup that have rows, and whose size in the bucket is known.
  * @param counts by database
  */
-export async function samplesOf(
+export async function sampleCandidates(
   { sql, bucket }: { readonly sql: ClusterSql; readonly bucket: BackupBucket },
-  { databases }: Pick<Manifest, 'databases'>,
+  { databases }: Pick<BackupManifest, 'databases'>,
   counts: Readonly<Record<string, RowCounts>>,
-): Promise<Sample[]> {
-  const found: Sample[] = [];
+): Promise<SamplePartition[]> {
+  const found: SamplePartition[] = [];
   for (const [database, { snapshot }] of Object.entries(databases)) {
     const now = await readPartitions(sql, database);
     const sizes = await sizesIn(bucket, snapshot);
@@ -53,7 +53,13 @@ export async function samplesOf(
         // An unpartitioned table has one partition, named after the table. The whole table is restored then.
         const partition = name === table ? null : name;
         const bytes = parts.reduce((sum, part) => (partition === null ? part.table.bytes : sum + part.partition), 0);
-        found.push({ database, table, partition, bytes, unchanged: isUnchanged(now.get(table)?.get(name), counted) });
+        found.push({
+          database,
+          table,
+          partition,
+          bytes,
+          unchanged: isCountCurrent(now.get(table)?.get(name), counted),
+        });
       }
     }
   }

@@ -8,13 +8,13 @@ import { DeployError } from '../../error.ts';
  * An archive in the bucket: compressed, encrypted, and cut into objects. The format is that of
  * `openssl enc -aes-256-cbc -pbkdf2 -iter 100000`, so that people can open it without this program.
  */
-export interface Sealed {
+export interface EncryptedArchive {
   readonly parts: number;
   /** The hash of the unencrypted archive. Only a holder of the key can forge objects that match it. */
   readonly sha256: string;
 }
 
-export interface Place {
+export interface ArchiveLocation {
   readonly bucket: {
     write(name: string, content: Buffer): Promise<void>;
     readBytes(name: string): Promise<Buffer>;
@@ -40,7 +40,10 @@ function keyAndVector(key: string, salt: Buffer): [Buffer, Buffer] {
 /**
  * Encrypts and uploads an archive of any size, with one object in memory. Passes on errors of the archive or bucket.
  */
-export async function seal(archive: AsyncIterable<Buffer>, { bucket, name, key }: Place): Promise<Sealed> {
+export async function uploadEncrypted(
+  archive: AsyncIterable<Buffer>,
+  { bucket, name, key }: ArchiveLocation,
+): Promise<EncryptedArchive> {
   const salt = randomBytes(SALT_BYTES);
   const hash = createHash('sha256');
   let parts = 0;
@@ -72,7 +75,10 @@ export async function seal(archive: AsyncIterable<Buffer>, { bucket, name, key }
  * @throws DeployError E_METADATA, at the latest after the last byte, if the key is wrong or an object has changed;
  * E_STORAGE if one is missing
  */
-export async function* unseal({ parts, sha256 }: Sealed, { bucket, name, key }: Place): AsyncGenerator<Buffer> {
+export async function* downloadDecrypted(
+  { parts, sha256 }: EncryptedArchive,
+  { bucket, name, key }: ArchiveLocation,
+): AsyncGenerator<Buffer> {
   const first = await bucket.readBytes(partName(name, 0));
   const start = SALTED.length + SALT_BYTES;
   const downloaded = async function* () {
@@ -90,12 +96,12 @@ export async function* unseal({ parts, sha256 }: Sealed, { bucket, name, key }: 
       yield chunk;
     }
   } catch (error) {
-    throw error instanceof DeployError ? error : unreadable(name);
+    throw error instanceof DeployError ? error : unreadableError(name);
   }
-  if (hash.digest('hex') !== sha256) throw unreadable(name);
+  if (hash.digest('hex') !== sha256) throw unreadableError(name);
 }
 
-const unreadable = (name: string): DeployError =>
+const unreadableError = (name: string): DeployError =>
   new DeployError({
     code: 'E_METADATA',
     message: `${name} cannot be read: the secret key of the bucket is not the one that encrypted it, or its objects are damaged.`,

@@ -1,5 +1,5 @@
 import type { BackupBucket } from './backup-bucket.ts';
-import { joined, type Version } from './partitions.ts';
+import { combinedVersion, type PartitionVersion } from './partitions.ts';
 
 type ByName<T> = Readonly<Record<string, T>>;
 
@@ -22,7 +22,7 @@ export interface SnapshotInfo {
  * Returns the file that StarRocks writes last, and the time in its name, which RESTORE needs.
  * @returns null if the snapshot is not whole in the bucket
  */
-export async function infoFileOf(
+export async function findSnapshotInfoFile(
   bucket: BackupBucket,
   snapshot: string,
 ): Promise<{ readonly name: string; readonly timestamp: string } | null> {
@@ -40,7 +40,7 @@ export async function readSnapshotInfo(
   bucket: BackupBucket,
   snapshot: string,
 ): Promise<(SnapshotInfo & { readonly timestamp: string }) | null> {
-  const file = await infoFileOf(bucket, snapshot);
+  const file = await findSnapshotInfoFile(bucket, snapshot);
   if (file === null) return null;
   const text = await bucket.readOfSnapshot(snapshot, file.name);
   try {
@@ -58,11 +58,13 @@ function partsOf(partition: InfoPartition): InfoPartition[] {
 }
 
 /** Returns the partitions as they were at the moment of the snapshot, by table and name. */
-export const versionsIn = ({ backup_objects }: SnapshotInfo): ReadonlyMap<string, ReadonlyMap<string, Version>> =>
+export const snapshotPartitionVersions = ({
+  backup_objects,
+}: SnapshotInfo): ReadonlyMap<string, ReadonlyMap<string, PartitionVersion>> =>
   new Map(
     Object.entries(backup_objects).map(([table, { partitions }]) => [
       table,
-      new Map(Object.entries(partitions).map(([name, partition]) => [name, joined(partsOf(partition))])),
+      new Map(Object.entries(partitions).map(([name, partition]) => [name, combinedVersion(partsOf(partition))])),
     ]),
   );
 
@@ -72,7 +74,7 @@ export const versionsIn = ({ backup_objects }: SnapshotInfo): ReadonlyMap<string
  * @param tables the tables that the snapshot should hold
  * @returns the tables with a garbled table, partition or rollup name; null if no name is garbled, not even a view's
  */
-export function spoiltTables({ backup_objects }: SnapshotInfo, tables: readonly string[]): string[] | null {
+export function tablesWithGarbledNames({ backup_objects }: SnapshotInfo, tables: readonly string[]): string[] | null {
   const isSpoilt = (name: string): boolean => /[?\ufffd]/.test(name) && !tables.includes(name);
   const names = new Map(
     Object.entries(backup_objects).map(([table, { partitions }]) => {

@@ -11,21 +11,21 @@ export interface Database {
 export const JOB_LIMIT_SECONDS = 3 * 86_400;
 
 /** Snapshots that hold only chosen tables of a database end with this. */
-const PART = '_part';
+const PARTIAL_SUFFIX = '_part';
 
 /** Names a snapshot after its database and the moment. StarRocks takes a name only once, also if the job fails. */
 export const snapshotName = (database: string, now: Date, isPart: boolean): string =>
-  `${database.replaceAll(/\W/g, '_').slice(0, 40)}_${now.toISOString().replaceAll(/[-:.]/g, '')}${isPart ? PART : ''}`;
+  `${database.replaceAll(/\W/g, '_').slice(0, 40)}_${now.toISOString().replaceAll(/[-:.]/g, '')}${isPart ? PARTIAL_SUFFIX : ''}`;
 
 /** Returns when a snapshot with this name was begun; null if this program did not name it. */
-export function begunAt(snapshot: string): Date | null {
+export function snapshotStartTime(snapshot: string): Date | null {
   const time = /_(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)(\d{3})Z(?:_part)?$/.exec(snapshot);
   if (time === null) return null;
   const [, year, month, day, hour, minute, second, ms] = time;
   return new Date(`${year}-${month}-${day}T${hour}:${minute}:${second}.${ms}Z`);
 }
 
-export type Progress =
+export type JobProgress =
   /** `error` is the error of a task that StarRocks is retrying. */
   | { readonly kind: 'running'; readonly doing: string; readonly error: string | null }
   | { readonly kind: 'finished' }
@@ -43,10 +43,10 @@ const DOING: Readonly<Record<string, string>> = {
  * @param job the job's row of SHOW BACKUP or SHOW RESTORE
  * @param isStill the row has been unchanged for so long that any sign of an error counts as a hang
  */
-export function progressOf(job: SqlRow, isStill: boolean): Progress {
+export function jobProgress(job: SqlRow, isStill: boolean): JobProgress {
   const { State: state = '', Status: status = '' } = job;
   if (state === 'FINISHED') return { kind: 'finished' };
-  if (state === 'CANCELLED') return { kind: 'cancelled', why: reasonOf(status) };
+  if (state === 'CANCELLED') return { kind: 'cancelled', why: statusMessage(status) };
   const [error = null] = taskErrors(job);
   if (isStill && error !== null) return { kind: 'hangs', why: error };
   // In this state StarRocks hides every error, and tries again until the job's time is over.
@@ -73,10 +73,10 @@ export function taskErrors(job: SqlRow): string[] {
 }
 
 /** Extracts the message from a status such as `[NOT_FOUND, msg: table orders does not exist]`. */
-const reasonOf = (status: string): string => /msg: (.+?)\.?\]$/s.exec(status)?.[1] ?? status;
+const statusMessage = (status: string): string => /msg: (.+?)\.?\]$/s.exec(status)?.[1] ?? status;
 
 /** Returns the columns of a row that change while a job makes progress. */
-export const signOfLife = ({ State: state, UnfinishedTasks: tasks, Progress: progress }: SqlRow): string =>
+export const progressFingerprint = ({ State: state, UnfinishedTasks: tasks, Progress: progress }: SqlRow): string =>
   [state, tasks, progress].join('|');
 
 /** @param tables null for the whole database */
@@ -90,7 +90,7 @@ export function backupStatement(
 }
 
 /** Returns the tables that a refusal names. */
-export const namedIn = (refusal: string, tables: readonly string[]): string[] => {
+export const tablesNamedIn = (refusal: string, tables: readonly string[]): string[] => {
   const words = new Set(refusal.split(/[^\p{L}\p{N}_$-]+/u));
   return tables.filter(name => words.has(name));
 };

@@ -1,14 +1,14 @@
-import { Losses } from './check-files.ts';
-import { type Listed, writeFileList } from './file-list.ts';
+import { LossCounter } from './check-files.ts';
+import { type SnapshotLocation, writeFileList } from './file-list.ts';
 import type { FileList } from './manifest.ts';
 import type { RowCounts } from './row-counts.ts';
-import { readSnapshotInfo, versionsIn } from './snapshot-info.ts';
+import { readSnapshotInfo, snapshotPartitionVersions } from './snapshot-info.ts';
 
 /**
  * Lists the objects of a snapshot, and writes the list into its backup's folder. The list cannot reveal files that were
  * lost earlier, so it is also compared with the tablets that StarRocks copied and with their row counts.
  */
-export async function listSnapshot(listed: Listed, counts: RowCounts): Promise<FileList> {
+export async function recordSnapshotFiles(listed: SnapshotLocation, counts: RowCounts): Promise<FileList> {
   /** By tablet id: whether the tablet has a data file. */
   const tablets = new Map<number, boolean>();
   let hasMeta = false;
@@ -18,10 +18,10 @@ export async function listSnapshot(listed: Listed, counts: RowCounts): Promise<F
     if (tablets.get(id) !== true) tablets.set(id, name.includes('.dat.'));
   });
   const info = await readSnapshotInfo(listed.bucket, listed.snapshot);
-  const gaps = new Losses();
+  const gaps = new LossCounter();
   if (info === null) gaps.add({ table: null, count: 1, first: '__info is missing or cannot be read' });
   if (!hasMeta) gaps.add({ table: null, count: 1, first: '__meta is missing' });
-  const versions = info && versionsIn(info);
+  const versions = info && snapshotPartitionVersions(info);
   const folders: [string, string][] = [];
   for (const [table, { id, partitions }] of Object.entries(info?.backup_objects ?? {})) {
     folders.push([table, `__ss_content/__db_${info?.id}/__tbl_${id}/`]);

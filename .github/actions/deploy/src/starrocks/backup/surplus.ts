@@ -1,4 +1,4 @@
-import { covers } from './chosen-databases.ts';
+import { coversDatabases } from './chosen-databases.ts';
 import { type Backup, goodBackups } from './manifest.ts';
 
 /**
@@ -6,12 +6,12 @@ import { type Backup, goodBackups } from './manifest.ts';
  * because an older one may hold the last copy of a table. The newest proven backup always stays.
  * @param all the newest first
  */
-export function surplus(all: readonly Backup[], keep: number): Backup[] {
+export function surplusBackups(all: readonly Backup[], keep: number): Backup[] {
   const own = all.filter(one => one.foreign !== true);
   const proven = own.find(one => one.proven && one.damaged === undefined);
   const replacing = (old: Backup): Backup[] =>
     goodBackups(own.slice(0, own.indexOf(old))).filter(
-      ({ databases, chosen }) => Object.keys(databases).length > 0 && covers(chosen, old.chosen),
+      ({ databases, chosen }) => Object.keys(databases).length > 0 && coversDatabases(chosen, old.chosen),
     );
   return own.filter(one => one !== proven && replacing(one).length >= keep);
 }

@@ -1,17 +1,22 @@
 import { plural } from '#compiler/diagnostics/counted.ts';
 import { DeployError } from '../../error.ts';
 import { sqlName } from '../quoting.ts';
-import { DATABASES, tablesStatement } from '../replicas.ts';
+import { SHOW_PROC_DBS, showTablesStatement } from '../replicas.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 import { readAccounts } from './definitions/accounts.ts';
-import { refusalText, send } from './definitions/change.ts';
-import { grantStatement, isOnTable } from './definitions/grants.ts';
-import { type Expiry, readSettings, settingChanges, type TableSettings } from './definitions/table-settings.ts';
-import { BESIDE, readPart } from './restore-plan.ts';
-import { countStatement } from './row-counts.ts';
+import { refusedChangeText, sendChanges } from './definitions/change.ts';
+import { grantStatement, isGrantOnTable } from './definitions/grants.ts';
+import {
+  type PartitionExpiry,
+  readTableSettings,
+  type TableSettings,
+  tableSettingChanges,
+} from './definitions/table-settings.ts';
+import { parseRestoreScope, RESTORED_SUFFIX } from './restore-plan.ts';
+import { countRowsStatement } from './row-counts.ts';
 
 /** The suffix under which the old table is kept. */
-export const REPLACED = '_replaced';
+export const REPLACED_SUFFIX = '_replaced';
 
 interface Table {
   readonly database: string;
@@ -23,24 +28,24 @@ interface Swapped {
   /** How many privileges the restored table got. */
   readonly grants: number;
   /** The expiry settings of the old table. Expiry is switched off on the restored one. */
-  readonly expiry: Expiry;
+  readonly expiry: PartitionExpiry;
   /** A sentence about each setting of the old table that the restored one did not get. */
   readonly undone: readonly string[];
 }
 
 /** Grants first and swaps last, so that clients never find the table without their privileges. */
-export async function exchange(sql: ClusterSql, table: Table, restored: string): Promise<Swapped> {
+export async function exchangeTables(sql: ClusterSql, table: Table, restored: string): Promise<Swapped> {
   const { database, name } = table;
-  const kept = `${name}${REPLACED}`;
+  const kept = `${name}${REPLACED_SUFFIX}`;
   const ids = await idsOf(sql, table);
   const id = ids.get(restored);
   // Grants and colocation belong to a table's id, and follow it through a rename.
-  const grants = (await readAccounts(sql)).grants.filter(grant => isOnTable(grant, database, name));
+  const grants = (await readAccounts(sql)).grants.filter(grant => isGrantOnTable(grant, database, name));
   for (const grant of grants) await sql.query(grantStatement({ ...grant, on: { ...grant.on, name: restored } }));
   const settingsOf = (of: string): Promise<TableSettings> =>
-    readSettings(sql, { database, table: of, path: `${table.databaseId}/${ids.get(of)}`, materialized: false });
+    readTableSettings(sql, { database, table: of, path: `${table.databaseId}/${ids.get(of)}`, materialized: false });
   const [{ colocation, expiry }, now] = [await settingsOf(name), await settingsOf(restored)];
-  const refused = await send(sql, settingChanges({ ...now, colocation }, now));
+  const refused = await sendChanges(sql, tableSettingChanges({ ...now, colocation }, now));
   const give = async (to: string, statement: string): Promise<void> => {
     // A repeated swap would undo itself, so send it once. If the answer is lost, the id shows whether it worked.
     const failure = await sql.once(statement).then(
@@ -51,45 +56,49 @@ export async function exchange(sql: ClusterSql, table: Table, restored: string):
   };
   if (restored !== kept) await give(kept, `ALTER TABLE ${sqlName(database, restored)} RENAME ${sqlName(kept)}`);
   await give(name, `ALTER TABLE ${sqlName(database, name)} SWAP WITH ${sqlName(kept)}`);
-  return { grants: grants.length, expiry, undone: refused.map(refusalText) };
+  return { grants: grants.length, expiry, undone: refused.map(refusedChangeText) };
 }
 
-export async function tableNamed(sql: ClusterSql, what: string): Promise<Table> {
-  const part = readPart(what);
-  for (const { DbId: databaseId = '', DbName: database = '' } of await sql.query(DATABASES)) {
+export async function findTable(sql: ClusterSql, what: string): Promise<Table> {
+  const part = parseRestoreScope(what);
+  for (const { DbId: databaseId = '', DbName: database = '' } of await sql.query(SHOW_PROC_DBS)) {
     if (part.kind !== 'table' || part.database !== database) continue;
     const table = { database, databaseId, name: part.table };
     if ((await idsOf(sql, table)).has(table.name)) return table;
   }
-  throw notSwapped(what, 'the cluster has no such table', 'Write a table as DATABASE.TABLE.');
+  throw notSwappedError(what, 'the cluster has no such table', 'Write a table as DATABASE.TABLE.');
 }
 
 async function idsOf(sql: ClusterSql, { databaseId }: Table): Promise<ReadonlyMap<string, number>> {
-  const rows = await sql.query(tablesStatement(databaseId));
+  const rows = await sql.query(showTablesStatement(databaseId));
   return new Map(rows.map(({ TableName: name = '', TableId: id }) => [name, Number(id)]));
 }
 
 /** Returns the name that the restored table has now. */
-export async function restoredBeside(sql: ClusterSql, table: Table): Promise<string> {
+export async function findRestoredCopy(sql: ClusterSql, table: Table): Promise<string> {
   const { database, name } = table;
   const what = `${database}.${name}`;
   const ids = await idsOf(sql, table);
-  const [restored, kept] = [`${name}${BESIDE}`, `${name}${REPLACED}`];
+  const [restored, kept] = [`${name}${RESTORED_SUFFIX}`, `${name}${REPLACED_SUFFIX}`];
   if (ids.has(restored) && ids.has(kept))
-    throw notSwapped(what, `${database}.${kept} is there already`, 'Rename it, or delete it by yourself (DROP TABLE).');
+    throw notSwappedError(
+      what,
+      `${database}.${kept} is there already`,
+      'Rename it, or delete it by yourself (DROP TABLE).',
+    );
   if (ids.has(restored)) return restored;
   // A run was killed between its two statements: the restored table is the newer one, and has the higher id.
   if ((ids.get(kept) ?? 0) > (ids.get(name) ?? 0)) return kept;
-  throw notSwapped(what, `there is no ${database}.${restored}`, `\`npm run restore -- ${what}\` brings it back.`);
+  throw notSwappedError(what, `there is no ${database}.${restored}`, `\`npm run restore -- ${what}\` brings it back.`);
 }
 
-export async function rowsOf(sql: ClusterSql, database: string, name: string): Promise<string> {
-  const [row] = (await sql.ask(countStatement(database, name, [null]))) ?? [];
+export async function rowCountText(sql: ClusterSql, database: string, name: string): Promise<string> {
+  const [row] = (await sql.ask(countRowsStatement(database, name, [null]))) ?? [];
   return row === undefined ? 'rows that nobody could count' : plural(Number(row['found']), 'row');
 }
 
 /** A routine load refers to its table by id, so it keeps writing into the old table after a swap. */
-export async function loadsInto(sql: ClusterSql, { database, name }: Table): Promise<string[]> {
+export async function routineLoadWarnings(sql: ClusterSql, { database, name }: Table): Promise<string[]> {
   const jobs = (await sql.ask(`SHOW ROUTINE LOAD FROM ${sqlName(database)}`)) ?? [];
   return jobs
     .filter(({ TableName: into }) => into === name)
@@ -98,5 +107,5 @@ export async function loadsInto(sql: ClusterSql, { database, name }: Table): Pro
     );
 }
 
-export const notSwapped = (what: string, why: string, hint = 'Fix that, and run this again.'): DeployError =>
+export const notSwappedError = (what: string, why: string, hint = 'Fix that, and run this again.'): DeployError =>
   new DeployError({ code: 'E_RESTORE', message: `${what} was not replaced: ${why}.`, hint });

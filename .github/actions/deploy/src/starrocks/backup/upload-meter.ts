@@ -1,32 +1,32 @@
-import { orNull } from '../../error.ts';
-import { span } from '../../verify/time-span.ts';
-import type { DatabaseCopy, ToBucket } from './copy-database.ts';
+import { nullOnDeployError } from '../../error.ts';
+import { roughDuration } from '../../verify/time-span.ts';
+import type { CopyContext, DatabaseCopy } from './copy-database.ts';
 import { readPartitions } from './partitions.ts';
 
 /** The bytes of a backup that were in the bucket at one moment. */
-export interface Reading {
+export interface UploadReading {
   readonly ms: number;
   readonly bytes: number;
 }
 
 /** A small upload ends before the first reading. */
-const POLLS = 10;
+const POLLS_PER_READING = 10;
 /** The pause after a reading is this many times as long as the reading: a million objects are a thousand requests. */
-const REST = 20;
+const PAUSE_FACTOR = 20;
 /** The number of readings over which the upload rate is averaged. */
 const WINDOW = 20;
 
 /** Measures how much of a backup the bucket has. StarRocks only tells how many tablets are left. */
 export class UploadMeter {
-  readonly #to: ToBucket;
+  readonly #to: CopyContext;
   /** By snapshot: its expected size, its size in the bucket, and whether it was finished when it was listed. */
   readonly #sizes = new Map<string, { readonly expected: number; readonly bytes: number; readonly isAll: boolean }>();
-  #readings: readonly Reading[] = [];
+  #readings: readonly UploadReading[] = [];
   #expected = 0;
   #last = performance.now();
   #tookMs = 0;
 
-  constructor(to: ToBucket) {
+  constructor(to: CopyContext) {
     this.#to = to;
   }
 
@@ -36,7 +36,7 @@ export class UploadMeter {
 
   /** The progress as text; null before the first reading. */
   get text(): string | null {
-    return amountText(this.#readings, this.#expected);
+    return uploadProgressText(this.#readings, this.#expected);
   }
 
   /**
@@ -45,7 +45,7 @@ export class UploadMeter {
    */
   async measure(copies: readonly DatabaseCopy[], stillMs: number): Promise<void> {
     const { pace } = this.#to;
-    const restMs = Math.max(POLLS * pace.pollMs, REST * this.#tookMs);
+    const restMs = Math.max(POLLS_PER_READING * pace.pollMs, PAUSE_FACTOR * this.#tookMs);
     const begun = performance.now();
     if (!copies.some(copy => copy.isUploading)) this.#last = begun;
     if (begun - this.#last < (stillMs < pace.stillMs / 2 ? restMs : Math.min(restMs, pace.stillMs / 4))) return;
@@ -67,7 +67,7 @@ export class UploadMeter {
     const size = {
       expected: before?.expected || (await this.#expectedOf(database.name, begun.tables)),
       // A failed listing must not fail the copy.
-      bytes: (await orNull(this.#bytesOf(begun.snapshot))) ?? before?.bytes ?? 0,
+      bytes: (await nullOnDeployError(this.#bytesOf(begun.snapshot))) ?? before?.bytes ?? 0,
       isAll: end !== null,
     };
     this.#sizes.set(begun.snapshot, size);
@@ -92,7 +92,7 @@ export class UploadMeter {
  * Returns text such as `1.2 TB of about 5.0 TB, 240 MB/s, 5 h to go`; null without a reading.
  * @param expected bytes according to the BEs' last reports; the bucket may already have more
  */
-export function amountText(readings: readonly Reading[], expected: number): string | null {
+export function uploadProgressText(readings: readonly UploadReading[], expected: number): string | null {
   const [first, last] = [readings[0], readings.at(-1)];
   if (first === undefined || last === undefined) return null;
   const left = expected - last.bytes;
@@ -100,7 +100,7 @@ export function amountText(readings: readonly Reading[], expected: number): stri
   return [
     `${sizeText(last.bytes)}${left > 0 ? ` of about ${sizeText(expected)}` : ''}`,
     ...(perSecond > 0 ? [`${sizeText(perSecond)}/s`] : []),
-    ...(perSecond > 0 && left > 0 ? [`${span(left / perSecond)} to go`] : []),
+    ...(perSecond > 0 && left > 0 ? [`${roughDuration(left / perSecond)} to go`] : []),
   ].join(', ');
 }
 

@@ -1,5 +1,5 @@
 import type { FrontendRow, World } from '../../world/world.ts';
-import { type Backup, begunIn } from './manifest.ts';
+import { type Backup, backupStartTime } from './manifest.ts';
 
 /** What tells a cluster from another one of the same name. */
 export interface ClusterIdentity {
@@ -10,7 +10,7 @@ export interface ClusterIdentity {
 }
 
 /** Takes the cluster id from the FEs' rows, or else from the machines' disks. */
-export function identityOf(frontends: readonly FrontendRow[] | null, hosts: World['hosts']): ClusterIdentity {
+export function clusterIdentity(frontends: readonly FrontendRow[] | null, hosts: World['hosts']): ClusterIdentity {
   const stored = Object.values(hosts).flatMap(machine =>
     machine.known
       ? [machine.value.fe.cluster_id, machine.value.fe.state.member, ...Object.values(machine.value.be).map(idOf)]
@@ -22,7 +22,7 @@ export function identityOf(frontends: readonly FrontendRow[] | null, hosts: Worl
 const idOf = (data: { readonly cluster_id: string | null } | undefined): string | null => data?.cluster_id ?? null;
 
 /** Marks the backups that another cluster has made. */
-export const withOwners = (all: readonly Backup[], cluster: ClusterIdentity): Backup[] =>
+export const markForeignBackups = (all: readonly Backup[], cluster: ClusterIdentity): Backup[] =>
   all.map(one => (isOwn(one, cluster) ? one : { ...one, foreign: true }));
 
 /**
@@ -34,7 +34,7 @@ function isOwn(backup: Backup, { id, frontends }: ClusterIdentity): boolean {
   if (frontends === null) return true;
   const { host: from } = backup.metadata ?? {};
   // The name of a backup is cut to seconds.
-  const begun = begunIn(backup).getTime() + 1000;
+  const begun = backupStartTime(backup).getTime() + 1000;
   return frontends.some(({ name, host }) => (from === undefined || host === from) && joinedAt(name) < begun);
 }
 

@@ -1,6 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { MachineOperation } from '../machine-operations.ts';
-import type { Node, View } from '../situation.ts';
+import type { ClusterNode, ClusterView } from '../situation.ts';
 import type { ClusterRows, World } from '../world.ts';
 
 /**
@@ -16,7 +16,7 @@ export interface DeclaredBySql<S extends { readonly kind: string }> {
   /** Returns the entry's clause for the headline of a plan, from the reasons and the machines of its steps. */
   headline?(steps: { readonly reasons: string; readonly hosts: string }): string;
   /** Compares what StarRocks has with what is declared. */
-  differences(v: View): readonly SqlDifference<S>[];
+  differences(v: ClusterView): readonly SqlDifference<S>[];
   /** Returns the world after the statement. Called only while the cluster has a leader. */
   after(world: World, statement: S, desired: ClusterJson): World;
   /** Returns the fields of the cluster's rows that this entry expects right after the founding. */
@@ -37,7 +37,7 @@ export interface SqlDifference<S> {
   /** Title of the wave. One wave fixes all differences of an entry. */
   readonly wave: string;
   /** The node that differs, or the address of a machine that the step needs; null for the whole cluster. */
-  readonly at: Node | string | null;
+  readonly at: ClusterNode | string | null;
   /** Why the step is needed, as one clause. */
   readonly reason: string;
   readonly statement: S;

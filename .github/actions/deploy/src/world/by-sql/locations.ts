@@ -1,7 +1,7 @@
-import { changedBackend } from '../change-world.ts';
-import { identityOf } from '../place.ts';
-import { computing } from '../situation.ts';
-import { locationOf } from '../world.ts';
+import { updateBackendRow } from '../change-world.ts';
+import { nodeIdentity } from '../place.ts';
+import { isComputeNode } from '../situation.ts';
+import { wantedLocationLabel } from '../world.ts';
 import type { DeclaredBySql, SqlDifference } from './entry.ts';
 
 interface SetLocation {
@@ -12,7 +12,7 @@ interface SetLocation {
 }
 
 /** BEs get their labels, and lose those that have left cluster.yaml. */
-export const locations: DeclaredBySql<SetLocation> = {
+export const locationsEntry: DeclaredBySql<SetLocation> = {
   kind: 'setLocation',
   title: 'label SERVICE on HOST',
   text: 'labelling the BE',
@@ -20,14 +20,14 @@ export const locations: DeclaredBySql<SetLocation> = {
   differences: v =>
     v.backends.flatMap((node): SqlDifference<SetLocation>[] => {
       const { host, row } = node;
-      const location = locationOf(v.world, host);
-      if (computing(node) || row === null || location === null || row.location === location) return [];
+      const location = wantedLocationLabel(v.world, host);
+      if (isComputeNode(node) || row === null || location === null || row.location === location) return [];
       return [
         {
           wave: 'set location labels',
           at: node,
           reason: location === '' ? `cluster.yaml no longer names ${row.location}` : `its location is ${location}`,
-          statement: { kind: 'setLocation', ...identityOf(node), location },
+          statement: { kind: 'setLocation', ...nodeIdentity(node), location },
           finding: {
             kind: 'wrong-location',
             expected: location || 'no location',
@@ -37,7 +37,7 @@ export const locations: DeclaredBySql<SetLocation> = {
         },
       ];
     }),
-  after: (world, { location, host, port }) => changedBackend(world, { host, port }, { location }),
+  after: (world, { location, host, port }) => updateBackendRow(world, { host, port }, { location }),
   // The proof's state key already includes the label of each BE.
   proofKey: () => '',
 };

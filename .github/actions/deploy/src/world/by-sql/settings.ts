@@ -1,14 +1,21 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import { blacklistedIds } from '../blacklists.ts';
 import { confPath } from '../live-changes.ts';
-import { identityOf } from '../place.ts';
+import { nodeIdentity } from '../place.ts';
 import { driftOf, withoutDrift } from '../setting-drift.ts';
-import { computing, current, type Node, reachable, up, type View } from '../situation.ts';
+import {
+  type ClusterNode,
+  type ClusterView,
+  isComputeNode,
+  isNodeUp,
+  isSelectedAndReachable,
+  isUpToDate,
+} from '../situation.ts';
 import { type Container, type LiveChange, nodeKey, type World } from '../world.ts';
 import type { DeclaredBySql, SqlDifference } from './entry.ts';
 
 /** Changes settings of a running node until its process ends. An FE passes them on to all other FEs. */
-export interface SetSettings {
+export interface SetSettingsStatement {
   readonly kind: 'setSettings';
   readonly service: ServiceName;
   /** The node's address, and the port by which the cluster knows it. */
@@ -27,45 +34,45 @@ export interface SetSettings {
  * Applies the conf lines that a running node can take, so that it needs no restart. A line is applied again if the
  * running value has drifted from it.
  */
-export const settings: DeclaredBySql<SetSettings> = {
+export const liveSettingsEntry: DeclaredBySql<SetSettingsStatement> = {
   kind: 'setSettings',
   title: 'change settings of SERVICE on HOST live',
   text: 'changing settings of',
   differences(v) {
     const all = inTrialOrder(v).flatMap(node => differenceOf(v, node) ?? []);
-    const first = all.find(({ statement }) => valuesOf(statement).some(one => !v.memory.tried?.includes(one)));
+    const first = all.find(({ statement }) => settingValueKeys(statement).some(one => !v.memory.tried?.includes(one)));
     if (first === undefined) return all;
     return [{ ...first, wave: 'try settings on one node first', statement: { ...first.statement, trial: true } }];
   },
-  after: withSettings,
+  after: afterSetSettings,
   // The proof's state key already includes the digest and the changing settings of each container.
   proofKey: ({ setting_drift }) => JSON.stringify(setting_drift) ?? '',
 };
 
 /** Only removes the drift. New lines count once `settle` has recorded them; until then the conf file decides. */
-export function withSettings(world: World, { node, service, settings: values }: SetSettings): World {
+export function afterSetSettings(world: World, { node, service, settings: values }: SetSettingsStatement): World {
   return withoutDrift(world, nodeKey(node.host, service), Object.keys(values));
 }
 
 /**
  * Returns one key for each value of the statement, such as `fe NAME = VALUE`. All FEs share a key, and so do all BEs.
  */
-export const valuesOf = ({ service, settings: values }: SetSettings): string[] =>
+export const settingValueKeys = ({ service, settings: values }: SetSettingsStatement): string[] =>
   Object.entries(values).map(([name, value]) => `${service === 'starrocks-fe' ? 'fe' : 'be'} ${name} = ${value}`);
 
 /**
  * Orders the nodes for the trial: the leader first, compute nodes last. Many settings act only on the leader, or only
  * on a BE with tablets, so another node would stay healthy with any value.
  */
-const inTrialOrder = ({ frontends, backends, rows }: View): Node[] => [
+const inTrialOrder = ({ frontends, backends, rows }: ClusterView): ClusterNode[] => [
   ...frontends.toSorted((a, b) => Number(b.host.address === rows?.leader) - Number(a.host.address === rows?.leader)),
-  ...backends.toSorted((a, b) => Number(computing(a)) - Number(computing(b))),
+  ...backends.toSorted((a, b) => Number(isComputeNode(a)) - Number(isComputeNode(b))),
 ];
 
 /** Whether this run can change settings of the running node by SQL. */
-export function takesSettings(v: View, node: Node): boolean {
+export function canSetLive(v: ClusterView, node: ClusterNode): boolean {
   const { service, container, row } = node;
-  if (!reachable(node) || !up(node, v.memory) || container === null || row === null) return false;
+  if (!isSelectedAndReachable(node) || !isNodeUp(node, v.memory) || container === null || row === null) return false;
   if (container.declines === service.digest) return false;
   // An FE sends no statement to a BE on its blacklist.
   if ('id' in row && blacklistedIds(v.world).has(row.id)) return false;
@@ -73,18 +80,18 @@ export function takesSettings(v: View, node: Node): boolean {
   return service.kind === 'fe' ? v.frontends.every(one => one.selected || one.host.maintenance) : mayUpdate(v, row);
 }
 
-function differenceOf(v: View, node: Node): SqlDifference<SetSettings> | null {
+function differenceOf(v: ClusterView, node: ClusterNode): SqlDifference<SetSettingsStatement> | null {
   const { key, host, service, container } = node;
   const change = changeOf(v, node);
   // A node that differs in more than live settings restarts instead.
-  if (container === null || (change === null && !current(node))) return null;
+  if (container === null || (change === null && !isUpToDate(node))) return null;
   const drift = driftOf(v.world, key).flatMap(({ live, ...one }) => (live === undefined ? [] : [{ ...one, live }]));
   const values = { ...Object.fromEntries(drift.map(({ name, live }) => [name, live])), ...change?.settings };
-  if (Object.keys(values).length === 0 || !takesSettings(v, node)) return null;
+  if (Object.keys(values).length === 0 || !canSetLive(v, node)) return null;
   const [path, expects, digest] = [change?.path ?? confPath(host, service.name), container.digest, service.digest];
   const again = Object.entries(change?.settings ?? {}).filter(([name]) => drift.every(one => one.name !== name));
   const reasons = [
-    ...(current(node)
+    ...(isUpToDate(node)
       ? again.map(([name, value]) => `${name} = ${value} again`)
       : [v.world.changed_settings?.[`${host.address}/${path}`] ?? `${path} differs`]),
     ...drift.map(({ name, running, expected }) => `${name} ${running} → ${expected}`),
@@ -98,7 +105,7 @@ function differenceOf(v: View, node: Node): SqlDifference<SetSettings> | null {
     statement: {
       kind: 'setSettings',
       service: service.name,
-      node: identityOf(node),
+      node: nodeIdentity(node),
       settings: values,
       expects,
       digest,
@@ -108,10 +115,10 @@ function differenceOf(v: View, node: Node): SqlDifference<SetSettings> | null {
 }
 
 /** Returns the conf lines that the container lacks; null if it lacks none, or differs in anything else. */
-function changeOf({ world }: View, node: Node): LiveChange | null {
+function changeOf({ world }: ClusterView, node: ClusterNode): LiveChange | null {
   const { container, service } = node;
   const change = world.live_changes?.[node.key];
-  if (container === null || (current(node) && !isChanging(container))) return null;
+  if (container === null || (isUpToDate(node) && !isChanging(container))) return null;
   return change?.from === container.digest && change.to === service.digest ? change : null;
 }
 
@@ -121,5 +128,5 @@ const isChanging = ({ changing = [] }: Container): boolean => changing.length > 
  * Only root may change settings of BEs unless somebody has granted it (ColumnPrivilege.java), and a session reaches only the
  * nodes of its own warehouse.
  */
-const mayUpdate = ({ desired }: View, { raw }: NonNullable<Node['row']>): boolean =>
+const mayUpdate = ({ desired }: ClusterView, { raw }: NonNullable<ClusterNode['row']>): boolean =>
   desired.user === undefined && /^(default_warehouse)?$/.test(raw['WarehouseName'] ?? '');

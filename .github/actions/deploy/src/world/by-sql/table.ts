@@ -1,31 +1,38 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { ClusterRows, World } from '../world.ts';
-import { rootPassword, user } from './accounts.ts';
+import { deployUserEntry, rootPasswordEntry } from './accounts.ts';
 import type { DeclaredBySql } from './entry.ts';
-import { locations } from './locations.ts';
-import { settings } from './settings.ts';
-import { variables } from './variables.ts';
-import { volume } from './volume.ts';
+import { locationsEntry } from './locations.ts';
+import { liveSettingsEntry } from './settings.ts';
+import { globalVariablesEntry } from './variables.ts';
+import { storageVolumeEntry } from './volume.ts';
 
 /** Everything that cluster.yaml declares and SQL applies, by the action of its steps. */
-export const BY_SQL = { password: rootPassword, volume, user, set: settings, label: locations, variables };
+export const SQL_ENTRIES_BY_ACTION = {
+  password: rootPasswordEntry,
+  volume: storageVolumeEntry,
+  user: deployUserEntry,
+  set: liveSettingsEntry,
+  label: locationsEntry,
+  variables: globalVariablesEntry,
+};
 
-export type SqlAction = keyof typeof BY_SQL;
+export type SqlAction = keyof typeof SQL_ENTRIES_BY_ACTION;
 
 /** The statements of all entries. */
-export type DeclaringStatement = Parameters<(typeof BY_SQL)[SqlAction]['after']>[1];
+export type SqlEntryStatement = Parameters<(typeof SQL_ENTRIES_BY_ACTION)[SqlAction]['after']>[1];
 
-export const sqlEntries = Object.entries(BY_SQL) as readonly (readonly [
+export const sqlEntries = Object.entries(SQL_ENTRIES_BY_ACTION) as readonly (readonly [
   SqlAction,
-  DeclaredBySql<DeclaringStatement>,
+  DeclaredBySql<SqlEntryStatement>,
 ])[];
 
 export const SQL_STEP_TITLES = Object.fromEntries(sqlEntries.map(([action, { title }]) => [action, title])) as Readonly<
   Record<SqlAction, string>
 >;
 
-export const foundedRows = (desired: ClusterJson): Partial<ClusterRows> =>
+export const rowsAfterFounding = (desired: ClusterJson): Partial<ClusterRows> =>
   Object.assign({}, ...sqlEntries.map(([, entry]) => entry.founded?.(desired)));
 
-export const reviewedWorld = (world: World, base: ClusterJson, head: ClusterJson): World =>
+export const withReviewedSqlState = (world: World, base: ClusterJson, head: ClusterJson): World =>
   sqlEntries.reduce((at, [, entry]) => entry.reviewed?.(at, base, head) ?? at, world);

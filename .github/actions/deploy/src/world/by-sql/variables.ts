@@ -1,12 +1,12 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { someNames } from '#compiler/diagnostics/counted.ts';
-import { variableDefault } from '#compiler/releases/variables.ts';
-import { withRows } from '../change-world.ts';
-import { isShownAs } from '../conf-values.ts';
+import { abbreviateList } from '#compiler/diagnostics/counted.ts';
+import { sqlVariableDefault } from '#compiler/releases/variables.ts';
+import { updateRows } from '../change-world.ts';
+import { matchesShownValue } from '../conf-values.ts';
 import type { GlobalVariable, World } from '../world.ts';
 import type { DeclaredBySql } from './entry.ts';
 
-export interface SetVariables {
+export interface SetVariablesStatement {
   readonly kind: 'setVariables';
   /** By name; null for StarRocks' default. */
   readonly values: Readonly<Record<string, string | null>>;
@@ -22,10 +22,10 @@ export const variablesToRead = (
 const modes = (text: string): string => [...new Set(text.toUpperCase().match(/\w+/g))].sort().join();
 
 /** @param wanted null for the default */
-export function variableIs(name: string, found: GlobalVariable | undefined, wanted: string | null): boolean {
+export function variableHasValue(name: string, found: GlobalVariable | undefined, wanted: string | null): boolean {
   if (found === undefined) return false;
   if (wanted === null) return found.isDefault;
-  return name === 'sql_mode' ? modes(found.value) === modes(wanted) : isShownAs(found.value, wanted);
+  return name === 'sql_mode' ? modes(found.value) === modes(wanted) : matchesShownValue(found.value, wanted);
 }
 
 const SHOWN = 5;
@@ -35,7 +35,7 @@ const SHOWN = 5;
  * if it still has a value from there. All others stay as they are: a release change keeps old defaults, so an unusual
  * value does not prove that a person has set it.
  */
-export const variables: DeclaredBySql<SetVariables> = {
+export const globalVariablesEntry: DeclaredBySql<SetVariablesStatement> = {
   kind: 'setVariables',
   title: 'set global variables',
   text: 'setting global variables',
@@ -44,10 +44,10 @@ export const variables: DeclaredBySql<SetVariables> = {
     const found = rows?.variables;
     if (found === undefined) return [];
     const left = Object.entries(world.old_variables ?? {}).flatMap(([name, old]) =>
-      old.some(value => variableIs(name, found[name], value)) ? [[name, null] as const] : [],
+      old.some(value => variableHasValue(name, found[name], value)) ? [[name, null] as const] : [],
     );
     const changes = [...Object.entries(desired.variables ?? {}), ...left].filter(
-      ([name, wanted]) => !variableIs(name, found[name], wanted),
+      ([name, wanted]) => !variableHasValue(name, found[name], wanted),
     );
     if (changes.length === 0) return [];
     const shown = (value: string | null) => (value === '' ? 'empty' : (value ?? 'default'));
@@ -56,25 +56,25 @@ export const variables: DeclaredBySql<SetVariables> = {
       return was === undefined ? `${name} = ${shown(wanted)}` : `${name} ${shown(was)} → ${shown(wanted)}`;
     });
     const statement = { kind: 'setVariables', values: Object.fromEntries(changes) } as const;
-    return [{ wave: variables.title, at: null, reason: someNames(texts, SHOWN), statement }];
+    return [{ wave: globalVariablesEntry.title, at: null, reason: abbreviateList(texts, SHOWN), statement }];
   },
-  after: (world, { values }) => withRows(world, rows => ({ variables: { ...rows.variables, ...asShown(values) } })),
+  after: (world, { values }) => updateRows(world, rows => ({ variables: { ...rows.variables, ...asShown(values) } })),
   founded: desired => (desired.variables === undefined ? {} : { variables: {} }),
   reviewed(world, base, head) {
     const left = Object.entries(base.variables ?? {}).filter(([name]) => head.variables?.[name] === undefined);
     const old_variables = Object.fromEntries(left.map(([name, value]) => [name, [value]]));
     const found = variablesToRead(head, { old_variables }).flatMap(name => {
-      const byDefault = variableDefault(name, base.version);
+      const byDefault = sqlVariableDefault(name, base.version);
       const value = base.variables?.[name] ?? byDefault;
       return value === undefined ? [] : [[name, { value, isDefault: value === byDefault }] as const];
     });
     if (left.length === 0 && head.variables === undefined) return world;
-    return withRows({ ...world, old_variables }, () => ({ variables: Object.fromEntries(found) }));
+    return updateRows({ ...world, old_variables }, () => ({ variables: Object.fromEntries(found) }));
   },
   proofKey: (_, rows) => JSON.stringify(rows.variables) ?? '',
 };
 
-const asShown = (values: SetVariables['values']): Record<string, GlobalVariable> =>
+const asShown = (values: SetVariablesStatement['values']): Record<string, GlobalVariable> =>
   Object.fromEntries(
     Object.entries(values).map(([name, value]) => [name, { value: value ?? '', isDefault: value === null }]),
   );

@@ -1,6 +1,6 @@
-import { withRows } from '../change-world.ts';
+import { updateRows } from '../change-world.ts';
 import type { MachineOperation } from '../machine-operations.ts';
-import { type Node, reachable, type View } from '../situation.ts';
+import { type ClusterNode, type ClusterView, isSelectedAndReachable } from '../situation.ts';
 import type { DeclaredBySql } from './entry.ts';
 
 /*
@@ -9,18 +9,21 @@ import type { DeclaredBySql } from './entry.ts';
  */
 
 /** Operations that prove from the node's machine that the cluster can write to its storage; [] if BEs hold the data. */
-export const tried = ({ desired }: View, { host }: Pick<Node, 'host'>): readonly MachineOperation[] =>
+export const storageWriteCheck = (
+  { desired }: ClusterView,
+  { host }: Pick<ClusterNode, 'host'>,
+): readonly MachineOperation[] =>
   desired.shared_data === undefined ? [] : [{ kind: 'tryVolume', host: host.address }];
 
 /** The storage volume is created, or gets the configured properties and secrets, and becomes the default. */
-export const volume: DeclaredBySql<{ readonly kind: 'setVolume' }> = {
+export const storageVolumeEntry: DeclaredBySql<{ readonly kind: 'setVolume' }> = {
   kind: 'setVolume',
   title: 'set the storage volume',
   text: 'setting the storage volume',
   differences(v) {
     const found = v.rows?.volume;
     if (found === undefined || (found?.current && found.is_default)) return [];
-    const from = v.frontends.find(reachable);
+    const from = v.frontends.find(isSelectedAndReachable);
     if (from === undefined) return [];
     const reason =
       found === null
@@ -29,16 +32,18 @@ export const volume: DeclaredBySql<{ readonly kind: 'setVolume' }> = {
           ? `${found.name} is not the default`
           : 'its properties or secrets differ';
     const statement = { kind: 'setVolume' } as const;
-    return [{ wave: volume.title, at: from.host.address, reason, first: tried(v, from), statement }];
+    return [
+      { wave: storageVolumeEntry.title, at: from.host.address, reason, first: storageWriteCheck(v, from), statement },
+    ];
   },
   after: (world, _, { shared_data }) =>
-    withRows(world, () => ({
+    updateRows(world, () => ({
       volume: { name: 'volume', location: shared_data?.location ?? '', is_default: true, current: true },
     })),
   founded: ({ shared_data }) => (shared_data === undefined ? {} : { volume: null }),
   reviewed(world, base, head) {
     const current = JSON.stringify(base.shared_data) === JSON.stringify(head.shared_data);
-    return withRows(world, rows => (rows.volume ? { volume: { ...rows.volume, current } } : {}));
+    return updateRows(world, rows => (rows.volume ? { volume: { ...rows.volume, current } } : {}));
   },
   proofKey: (_, rows) => JSON.stringify(rows.volume) ?? '',
 };

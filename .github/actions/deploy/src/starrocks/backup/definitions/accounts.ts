@@ -2,20 +2,20 @@ import { escape as quoted } from 'mysql2';
 import { propertyList, sqlName } from '../../quoting.ts';
 import type { SqlRow } from '../../rows.ts';
 import type { ClusterSql } from '../cluster-sql.ts';
-import { type Change, type Cluster, isRefusal } from './change.ts';
+import { type DefinitionChange, isSqlRefusal, type Queryable } from './change.ts';
 import {
   type Grant,
   type Grantee,
-  granteeText,
+  granteeSql,
   grantStatement,
-  type Rights,
-  readRights,
-  readUserName,
+  type ParsedGrants,
+  parseGrantRows,
+  parseUserName,
   type UserName,
-  userText,
+  userIdentitySql,
 } from './grants.ts';
 
-export interface Role {
+export interface SqlRole {
   readonly name: string;
   /** '' for none. */
   readonly comment: string;
@@ -23,7 +23,7 @@ export interface Role {
   readonly roles: readonly string[];
 }
 
-export interface User extends UserName {
+export interface SqlUser extends UserName {
   /** How the user logs in. StarRocks shows no password, and no hash of one. */
   readonly login: 'open' | 'password' | { readonly plugin: string; readonly as: string | null };
   readonly roles: readonly string[];
@@ -31,15 +31,15 @@ export interface User extends UserName {
 
 export interface Accounts {
   /** The roles that are not built in, and `public`. */
-  readonly roles: readonly Role[];
-  readonly users: readonly User[];
+  readonly roles: readonly SqlRole[];
+  readonly users: readonly SqlUser[];
   readonly grants: readonly Grant[];
   /** Rights that no statement can give again. */
   readonly otherRights: readonly string[];
 }
 
 /** The default roles and properties with which a user's sessions start. */
-export interface Habits {
+export interface LoginSettings {
   readonly user: UserName;
   /** The roles that are active after login; null if StarRocks did not show them. */
   readonly defaultRoles: readonly string[] | null;
@@ -50,37 +50,37 @@ export interface Habits {
 export const NO_ACCOUNTS: Accounts = { roles: [], users: [], grants: [], otherRights: [] };
 
 /** Of the built-in roles, only this one takes grants. */
-const EVERYBODY = 'public';
+const PUBLIC_ROLE = 'public';
 
-const shown = (text = 'NULL'): string | null => (text === 'NULL' || text === '' ? null : text);
+const valueOrNull = (text = 'NULL'): string | null => (text === 'NULL' || text === '' ? null : text);
 
 /** Reads all roles and users with their rights. @throws SqlFailure */
-export async function readAccounts(sql: Cluster): Promise<Accounts> {
-  const all: Rights[] = [];
+export async function readAccounts(sql: Queryable): Promise<Accounts> {
+  const all: ParsedGrants[] = [];
   const rolesOf = async (whom: string, to: Grantee): Promise<readonly string[]> => {
-    const rights = readRights(await sql.query(`SHOW GRANTS FOR ${whom}`), to);
+    const rights = parseGrantRows(await sql.query(`SHOW GRANTS FOR ${whom}`), to);
     all.push(rights);
     return rights.roles;
   };
-  const roles: Role[] = [];
+  const roles: SqlRole[] = [];
   for (const { Name: name = '', Builtin: builtin = 'false', Comment: comment } of await sql.query('SHOW ROLES')) {
-    if (builtin.toLowerCase() === 'true' && name !== EVERYBODY) continue;
+    if (builtin.toLowerCase() === 'true' && name !== PUBLIC_ROLE) continue;
     const role = { role: name };
-    roles.push({ name, comment: shown(comment) ?? '', roles: await rolesOf(granteeText(role), role) });
+    roles.push({ name, comment: valueOrNull(comment) ?? '', roles: await rolesOf(granteeSql(role), role) });
   }
-  const users: User[] = [];
+  const users: SqlUser[] = [];
   for (const row of await sql.query('SHOW ALL AUTHENTICATION')) {
     const identity = row['UserIdentity'] ?? '';
-    const user = readUserName(identity);
+    const user = parseUserName(identity);
     if (user === null) all.push({ roles: [], grants: [], others: [`all rights of ${identity}`] });
-    else users.push({ ...user, login: loginOf(row), roles: await rolesOf(userText(user), { user }) });
+    else users.push({ ...user, login: loginOf(row), roles: await rolesOf(userIdentitySql(user), { user }) });
   }
   return { roles, users, grants: all.flatMap(one => one.grants), otherRights: all.flatMap(one => one.others) };
 }
 
-function loginOf({ Password: password, AuthPlugin: named, UserForAuthPlugin: as }: SqlRow): User['login'] {
-  const plugin = shown(named)?.toLowerCase() ?? NATIVE;
-  if (plugin !== NATIVE) return { plugin, as: shown(as) };
+function loginOf({ Password: password, AuthPlugin: named, UserForAuthPlugin: as }: SqlRow): SqlUser['login'] {
+  const plugin = valueOrNull(named)?.toLowerCase() ?? NATIVE;
+  if (plugin !== NATIVE) return { plugin, as: valueOrNull(as) };
   return password === 'No' ? 'open' : 'password';
 }
 
@@ -90,12 +90,17 @@ const NATIVE = 'mysql_native_password';
  * Closes the session of `sql`, so nothing else may use it meanwhile.
  * @throws SqlFailure
  */
-export async function readHabits(sql: Pick<ClusterSql, 'query' | 'close'>, users: readonly User[]): Promise<Habits[]> {
-  const found: Habits[] = [];
+export async function readLoginSettings(
+  sql: Pick<ClusterSql, 'query' | 'close'>,
+  users: readonly SqlUser[],
+): Promise<LoginSettings[]> {
+  const found: LoginSettings[] = [];
   for (const { name, host, isDomain, roles } of users) {
     const user = { name, host, isDomain };
     const rows = await sql.query(`SHOW PROPERTY FOR ${quoted(name)}`);
-    const properties = rows.flatMap(({ Key: key = '', Value: value }) => (shown(value) === null ? [] : [[key, value]]));
+    const properties = rows.flatMap(({ Key: key = '', Value: value }) =>
+      valueOrNull(value) === null ? [] : [[key, value]],
+    );
     // Nobody can change the roles of root.
     const inForce = roles.length === 0 || name === 'root' ? roles : await rolesAtLogin(sql, user);
     const defaultRoles = inForce === null ? null : roles.filter(role => inForce.includes(role));
@@ -107,12 +112,12 @@ export async function readHabits(sql: Pick<ClusterSql, 'query' | 'close'>, users
 /** StarRocks shows default roles nowhere but in a session of the user. That needs the privilege IMPERSONATE. */
 async function rolesAtLogin(sql: Pick<ClusterSql, 'query' | 'close'>, user: UserName): Promise<string[] | null> {
   try {
-    await sql.query(`EXECUTE AS ${userText(user)} WITH NO REVERT`);
+    await sql.query(`EXECUTE AS ${userIdentitySql(user)} WITH NO REVERT`);
     const [{ who, roles = '' } = {}] = await sql.query('SELECT CURRENT_USER() AS who, CURRENT_ROLE() AS roles');
     // If the connection broke between the two statements, these are the roles of this run's own user.
-    return who === userText(user) ? roles.split(/, */) : null;
+    return who === userIdentitySql(user) ? roles.split(/, */) : null;
   } catch (error) {
-    if (!isRefusal(error)) throw error;
+    if (!isSqlRefusal(error)) throw error;
     return null;
   } finally {
     sql.close();
@@ -120,37 +125,37 @@ async function rolesAtLogin(sql: Pick<ClusterSql, 'query' | 'close'>, user: User
 }
 
 /** A hash that matches no password, so a user with it cannot log in. */
-export const LOCKED = `*${'0'.repeat(40)}`;
+export const LOCKED_PASSWORD_HASH = `*${'0'.repeat(40)}`;
 
-function userStatement(user: User): string {
+function userStatement(user: SqlUser): string {
   const { login } = user;
-  if (login === 'open') return `CREATE USER IF NOT EXISTS ${userText(user)}`;
-  const { plugin, as } = login === 'password' ? { plugin: NATIVE, as: LOCKED } : login;
-  return `CREATE USER IF NOT EXISTS ${userText(user)} IDENTIFIED WITH ${sqlName(plugin)}${as === null ? '' : ` AS ${quoted(as)}`}`;
+  if (login === 'open') return `CREATE USER IF NOT EXISTS ${userIdentitySql(user)}`;
+  const { plugin, as } = login === 'password' ? { plugin: NATIVE, as: LOCKED_PASSWORD_HASH } : login;
+  return `CREATE USER IF NOT EXISTS ${userIdentitySql(user)} IDENTIFIED WITH ${sqlName(plugin)}${as === null ? '' : ` AS ${quoted(as)}`}`;
 }
 
-const sameUser = (one: UserName) => (other: UserName) => userText(one) === userText(other);
+const sameUser = (one: UserName) => (other: UserName) => userIdentitySql(one) === userIdentitySql(other);
 
 /** Returns the users of `wanted` that the cluster does not have. */
-export const newUsers = (wanted: Accounts, present: Accounts): User[] =>
+export const missingUsers = (wanted: Accounts, present: Accounts): SqlUser[] =>
   wanted.users.filter(user => !present.users.some(sameUser(user)));
 
 /** Returns the changes that create missing roles and users, without grants. Existing users keep their passwords. */
-export function accountChanges(wanted: Accounts, present: Accounts): Change[] {
+export function accountChanges(wanted: Accounts, present: Accounts): DefinitionChange[] {
   const roles = wanted.roles.filter(({ name }) => !present.roles.some(role => role.name === name));
   return [
     ...roles.map(({ name, comment }) => ({
       what: `the role ${name}`,
       statements: [`CREATE ROLE IF NOT EXISTS ${sqlName(name)}${comment === '' ? '' : ` COMMENT ${quoted(comment)}`}`],
     })),
-    ...newUsers(wanted, present).map(user => ({
-      what: `the user ${userText(user)}`,
+    ...missingUsers(wanted, present).map(user => ({
+      what: `the user ${userIdentitySql(user)}`,
       statements: [userStatement(user)],
     })),
   ];
 }
 
-const roleStatement = (role: string, to: Grantee): string => `GRANT ${sqlName(role)} TO ${granteeText(to)}`;
+const roleStatement = (role: string, to: Grantee): string => `GRANT ${sqlName(role)} TO ${granteeSql(to)}`;
 
 const rightStatements = ({ roles, users, grants }: Accounts): string[] => [
   ...grants.map(grantStatement),
@@ -159,7 +164,7 @@ const rightStatements = ({ roles, users, grants }: Accounts): string[] => [
 ];
 
 /** Returns the changes that grant missing privileges and roles. The objects of the grants must exist. */
-export function rightChanges(wanted: Accounts, present: Accounts): Change[] {
+export function grantChanges(wanted: Accounts, present: Accounts): DefinitionChange[] {
   const given = new Set(rightStatements(present));
   return rightStatements(wanted)
     .filter(statement => !given.has(statement))
@@ -167,7 +172,10 @@ export function rightChanges(wanted: Accounts, present: Accounts): Change[] {
 }
 
 /** Activates only roles that are known to have been default roles. Existing users also keep their current ones. */
-export function habitChanges(wanted: readonly Habits[], present: readonly Habits[]): Change[] {
+export function loginSettingChanges(
+  wanted: readonly LoginSettings[],
+  present: readonly LoginSettings[],
+): DefinitionChange[] {
   return wanted.flatMap(({ user, defaultRoles, properties }) => {
     const now = present.find(one => sameUser(user)(one.user));
     const roles = new Set([...(now?.defaultRoles ?? []), ...(defaultRoles ?? [])]);
@@ -179,7 +187,7 @@ export function habitChanges(wanted: readonly Habits[], present: readonly Habits
       }));
     if (roles.size === (now?.defaultRoles?.length ?? 0)) return changes;
     return [
-      { what: `the default roles of ${userText(user)}`, statements: [defaultStatement(user, [...roles])] },
+      { what: `the default roles of ${userIdentitySql(user)}`, statements: [defaultRolesStatement(user, [...roles])] },
       ...changes,
     ];
   });
@@ -189,7 +197,7 @@ export function habitChanges(wanted: readonly Habits[], present: readonly Habits
 const propertyStatement = (user: UserName, key: string, value: string): string =>
   key === 'max_user_connections'
     ? `SET PROPERTY FOR ${quoted(user.name)} ${propertyList({ [key]: value })}`
-    : `ALTER USER ${userText(user)} SET PROPERTIES (${propertyList({ [key]: value })})`;
+    : `ALTER USER ${userIdentitySql(user)} SET PROPERTIES (${propertyList({ [key]: value })})`;
 
-export const defaultStatement = (user: UserName, roles: readonly string[]): string =>
-  `SET DEFAULT ROLE ${roles.map(role => quoted(role)).join(', ')} TO ${userText(user)}`;
+export const defaultRolesStatement = (user: UserName, roles: readonly string[]): string =>
+  `SET DEFAULT ROLE ${roles.map(role => quoted(role)).join(', ')} TO ${userIdentitySql(user)}`;

@@ -1,29 +1,35 @@
-import { enumerated, plural } from '#compiler/diagnostics/counted.ts';
+import { joinWithAnd, plural } from '#compiler/diagnostics/counted.ts';
 import { sqlName } from '../../quoting.ts';
-import { DATABASES, dataTables, tablesStatement } from '../../replicas.ts';
+import { parseDataTables, SHOW_PROC_DBS, showTablesStatement } from '../../replicas.ts';
 import type { ClusterSql } from '../cluster-sql.ts';
-import { readPresent } from '../restore-database.ts';
+import { readExistingTables } from '../restore-database.ts';
 import {
   type Accounts,
   accountChanges,
-  defaultStatement,
-  habitChanges,
+  defaultRolesStatement,
+  grantChanges,
+  loginSettingChanges,
+  missingUsers,
   NO_ACCOUNTS,
-  newUsers,
   readAccounts,
-  readHabits,
-  rightChanges,
+  readLoginSettings,
 } from './accounts.ts';
-import { type Change, type Cluster, refusalText, sendAll } from './change.ts';
-import { attemptInto, type Definitions, readNotKept, type Untold, untoldText } from './definitions.ts';
-import { userText } from './grants.ts';
-import { groupChanges, readGroups } from './resource-groups.ts';
-import { loadNote } from './routine-loads.ts';
-import { readSettings, settingChanges } from './table-settings.ts';
+import { type DefinitionChange, type Queryable, refusedChangeText, sendChangesWithRetry } from './change.ts';
+import {
+  type ClusterDefinitions,
+  collectingRefusals,
+  readNameOnlyObjects,
+  type UnreadDefinition,
+  unreadDefinitionText,
+} from './definitions.ts';
+import { userIdentitySql } from './grants.ts';
+import { readResourceGroups, resourceGroupChanges } from './resource-groups.ts';
+import { routineLoadNote } from './routine-loads.ts';
+import { readTableSettings, tableSettingChanges } from './table-settings.ts';
 import { readVariables, variableChanges } from './variables.ts';
-import { lacksSecret, viewChange, viewName } from './views.ts';
+import { createViewChange, hasHiddenPassword, viewName } from './views.ts';
 
-interface Into {
+interface TargetCluster {
   readonly sql: Pick<ClusterSql, 'query' | 'close'>;
   /** How many BEs can hold a replica. */
   readonly backends: number;
@@ -32,19 +38,19 @@ interface Into {
 }
 
 /** Reads the cluster, and returns the changes that it still needs for one kind of definition. */
-type Lacking = (wanted: Definitions, into: Into) => Promise<Change[]>;
+type FindChanges = (wanted: ClusterDefinitions, into: TargetCluster) => Promise<DefinitionChange[]>;
 
 /** Skips the read if no account is wanted, because reading may need a privilege. */
-const presentAccounts = async ({ accounts }: Definitions, sql: Cluster) =>
+const presentAccounts = async ({ accounts }: ClusterDefinitions, sql: Queryable) =>
   accounts.users.length + accounts.grants.length === 0 ? NO_ACCOUNTS : readAccounts(sql);
 
 /**
  * In the order of restoring: each kind depends only on earlier ones. Materialized views need the time zone variable.
  */
-const KINDS: Readonly<Record<string, Lacking>> = {
+const KINDS: Readonly<Record<string, FindChanges>> = {
   'global variables': async ({ variables }, { sql }) => variableChanges(variables, await readVariables(sql)),
   databases: async ({ databases }, { sql }) => {
-    const present = await readPresent(sql);
+    const present = await readExistingTables(sql);
     return databases
       .filter(name => !present.has(name))
       .map(name => ({ what: `the database ${name}`, statements: [`CREATE DATABASE IF NOT EXISTS ${sqlName(name)}`] }));
@@ -52,31 +58,34 @@ const KINDS: Readonly<Record<string, Lacking>> = {
   'replicas and colocation': lackingSettings,
   'users and roles': async (wanted, { sql }) => accountChanges(wanted.accounts, await presentAccounts(wanted, sql)),
   'resource groups': async ({ groups }, { sql }) =>
-    groups.length === 0 ? [] : groupChanges(groups, await readGroups(sql)),
+    groups.length === 0 ? [] : resourceGroupChanges(groups, await readResourceGroups(sql)),
   views: async ({ views }, { sql, backends }) => {
-    const present = await readPresent(sql);
+    const present = await readExistingTables(sql);
     return views
-      .filter(view => !lacksSecret(view) && present.get(view.database)?.includes(view.table) !== true)
-      .map(view => viewChange(view, backends));
+      .filter(view => !hasHiddenPassword(view) && present.get(view.database)?.includes(view.table) !== true)
+      .map(view => createViewChange(view, backends));
   },
-  grants: async (wanted, { sql }) => rightChanges(wanted.accounts, await presentAccounts(wanted, sql)),
+  grants: async (wanted, { sql }) => grantChanges(wanted.accounts, await presentAccounts(wanted, sql)),
   'default roles and properties of users': async (wanted, { sql }) => {
-    const names = new Set(wanted.habits.map(({ user }) => userText(user)));
-    const users = (await presentAccounts(wanted, sql)).users.filter(user => names.has(userText(user)));
-    return habitChanges(wanted.habits, await readHabits(sql, users));
+    const names = new Set(wanted.habits.map(({ user }) => userIdentitySql(user)));
+    const users = (await presentAccounts(wanted, sql)).users.filter(user => names.has(userIdentitySql(user)));
+    return loginSettingChanges(wanted.habits, await readLoginSettings(sql, users));
   },
 };
 
-async function lackingSettings({ tables }: Definitions, { sql, backends }: Into): Promise<Change[]> {
-  const changes: Change[] = [];
-  for (const { DbId: id = '', DbName: database = '' } of await sql.query(DATABASES)) {
+async function lackingSettings(
+  { tables }: ClusterDefinitions,
+  { sql, backends }: TargetCluster,
+): Promise<DefinitionChange[]> {
+  const changes: DefinitionChange[] = [];
+  for (const { DbId: id = '', DbName: database = '' } of await sql.query(SHOW_PROC_DBS)) {
     const wanted = new Map(tables.filter(one => one.database === database).map(one => [one.table, one]));
     if (wanted.size === 0) continue;
-    for (const table of dataTables(database, id, await sql.query(tablesStatement(id)))) {
+    for (const table of parseDataTables(database, id, await sql.query(showTablesStatement(id)))) {
       const then = wanted.get(table.table);
       if (then === undefined) continue;
       const replicas = Math.min(then.replicas, backends);
-      changes.push(...settingChanges({ ...then, replicas }, await readSettings(sql, table)));
+      changes.push(...tableSettingChanges({ ...then, replicas }, await readTableSettings(sql, table)));
     }
   }
   return changes;
@@ -86,71 +95,78 @@ async function lackingSettings({ tables }: Definitions, { sql, backends }: Into)
  * Creates the definitions of `wanted` that the cluster lacks, and verifies them. Removes nothing, so it may run twice.
  * @returns a sentence about each definition that differs from the backup
  */
-export async function bringBack(wanted: Definitions, into: Into, doing: (what: string) => void): Promise<string[]> {
+export async function applyDefinitions(
+  wanted: ClusterDefinitions,
+  into: TargetCluster,
+  doing: (what: string) => void,
+): Promise<string[]> {
   const { sql } = into;
-  const untold: Untold[] = [];
-  const attempt = attemptInto(untold);
+  const untold: UnreadDefinition[] = [];
+  const attempt = collectingRefusals(untold);
   const before = await attempt({ what: 'users' }, wanted.accounts, () => presentAccounts(wanted, sql));
   const undone: string[] = [];
   for (const [kind, lacking] of Object.entries(KINDS)) {
     doing(`restoring ${kind}`);
-    undone.push(...(await attempt({ what: kind }, [], () => make(sql, () => lacking(wanted, into)))));
+    undone.push(...(await attempt({ what: kind }, [], () => applyAndVerify(sql, () => lacking(wanted, into)))));
   }
   return [
     ...untold.map(({ what, why }) => `The ${what} did not come back: ${why}.`),
     ...undone,
     ...passwordNotes(wanted.accounts, before, into),
     ...fewerReplicas(wanted, into.backends),
-    ...(await leftToPeople(wanted, sql)),
+    ...(await manualStepNotes(wanted, sql)),
   ];
 }
 
-async function make(sql: Cluster, lacking: () => Promise<Change[]>): Promise<string[]> {
+async function applyAndVerify(sql: Queryable, lacking: () => Promise<DefinitionChange[]>): Promise<string[]> {
   const changes = await lacking();
   if (changes.length === 0) return [];
-  const refused = await sendAll(sql, changes);
+  const refused = await sendChangesWithRetry(sql, changes);
   const unseen = (await lacking()).filter(({ what }) => !refused.some(one => one.what === what));
-  return [...refused.map(refusalText), ...unseen.map(({ what }) => `StarRocks took ${what}, but does not show it.`)];
+  return [
+    ...refused.map(refusedChangeText),
+    ...unseen.map(({ what }) => `StarRocks took ${what}, but does not show it.`),
+  ];
 }
 
-function passwordNotes(wanted: Accounts, before: Accounts, { isResumed }: Into): string[] {
-  const all = wanted.users.filter(({ login, name }) => login === 'password' && name !== 'root').map(userText);
-  const made = newUsers(wanted, before).map(userText);
+function passwordNotes(wanted: Accounts, before: Accounts, { isResumed }: TargetCluster): string[] {
+  const all = wanted.users.filter(({ login, name }) => login === 'password' && name !== 'root').map(userIdentitySql);
+  const made = missingUsers(wanted, before).map(userIdentitySql);
   const earlier = isResumed ? all.filter(user => !made.includes(user)) : [];
   return [
-    ...lockedNotes(all.filter(user => made.includes(user))),
+    ...lockedUserNotes(all.filter(user => made.includes(user))),
     ...(earlier.length === 0
       ? []
       : [`Users whom an earlier run has made need new passwords. Check ${earlier.join(', ')}.`]),
   ];
 }
 
-export const lockedNotes = (users: readonly string[]): string[] =>
+export const lockedUserNotes = (users: readonly string[]): string[] =>
   users.length === 0 ? [] : [`These users cannot log in before they get new passwords: ${users.join(', ')}.`];
 
-function fewerReplicas({ tables }: Definitions, backends: number): string[] {
+function fewerReplicas({ tables }: ClusterDefinitions, backends: number): string[] {
   const names = tables.filter(({ replicas }) => replicas > backends).map(one => `${one.database}.${one.table}`);
   return names.length === 0
     ? []
-    : [`The cluster has ${plural(backends, 'living BE')}, so ${enumerated(names)} got fewer replicas than before.`];
+    : [`The cluster has ${plural(backends, 'living BE')}, so ${joinWithAnd(names)} got fewer replicas than before.`];
 }
 
-async function leftToPeople(wanted: Definitions, sql: Cluster): Promise<string[]> {
+async function manualStepNotes(wanted: ClusterDefinitions, sql: Queryable): Promise<string[]> {
   const { accounts, habits, databases, views, loads, notKept, untold } = wanted;
-  const there = notKept.length === 0 ? [] : await readNotKept(sql, databases, attemptInto([]));
+  const there = notKept.length === 0 ? [] : await readNameOnlyObjects(sql, databases, collectingRefusals([]));
   const gone = notKept.filter(({ what }) => !there.some(one => one.what === what));
   const inactive = accounts.users.filter(user =>
-    habits.some(one => one.defaultRoles === null && userText(one.user) === userText(user)),
+    habits.some(one => one.defaultRoles === null && userIdentitySql(one.user) === userIdentitySql(user)),
   );
   return [
-    ...untold.map(untoldText),
+    ...untold.map(unreadDefinitionText),
     ...inactive.map(
       user =>
-        `The backup does not know the default roles of ${userText(user)}, so it gave none. To put all in force: ${defaultStatement(user, user.roles)};`,
+        `The backup does not know the default roles of ${userIdentitySql(user)}, so it gave none. To put all in force: ${defaultRolesStatement(user, user.roles)};`,
     ),
     ...accounts.otherRights.map(text => `This right did not come back: ${text}.`),
-    ...views.filter(lacksSecret).map(view => `The backup has no password of ${viewName(view)}. Create it again.`),
+    ...views.filter(hasHiddenPassword).map(view => `The backup has no password of ${viewName(view)}. Create it again.`),
     ...gone.map(({ what }) => `The backup has only the name of ${what}. Create it again.`),
-    ...loads.map(loadNote),
+    ...loads.map(routineLoadNote),
   ];
 }

@@ -12,7 +12,7 @@ export interface UserName {
 export type Grantee = { readonly role: string } | { readonly user: UserName };
 
 /** The object that a privilege is granted on. */
-export interface Target {
+export interface GrantTarget {
   /** In StarRocks' words: `TABLE`, `ALL VIEWS`, `SYSTEM`. */
   readonly kind: string;
   /** Absent if the object belongs to no database, or to all of them. */
@@ -26,14 +26,14 @@ export interface Target {
 /** One privilege on one object. */
 export interface Grant {
   readonly privilege: string;
-  readonly on: Target;
+  readonly on: GrantTarget;
   readonly to: Grantee;
   /** WITH GRANT OPTION */
   readonly mayPassOn: boolean;
 }
 
 /** The rows of SHOW GRANTS FOR a user or a role, as data. */
-export interface Rights {
+export interface ParsedGrants {
   readonly roles: readonly string[];
   readonly grants: readonly Grant[];
   /** Rows whose meaning is not certain, or that are about an external catalog, in StarRocks' words. */
@@ -41,22 +41,22 @@ export interface Rights {
 }
 
 /** Reads `'ann'@'%'` or `'ann'@['example.com']`. @returns null for any other text */
-export function readUserName(text: string): UserName | null {
+export function parseUserName(text: string): UserName | null {
   const [, name, host, domain] = /^'([^']*)'@(?:'([^']*)'|\['([^']*)'\])$/.exec(text) ?? [];
   return name === undefined ? null : { name, host: host ?? domain ?? '', isDomain: domain !== undefined };
 }
 
-export const userText = ({ name, host, isDomain }: UserName): string =>
+export const userIdentitySql = ({ name, host, isDomain }: UserName): string =>
   `${quoted(name)}@${isDomain ? `[${quoted(host)}]` : quoted(host)}`;
 
-export const granteeText = (to: Grantee): string =>
-  'role' in to ? `ROLE ${sqlName(to.role)}` : `USER ${userText(to.user)}`;
+export const granteeSql = (to: Grantee): string =>
+  'role' in to ? `ROLE ${sqlName(to.role)}` : `USER ${userIdentitySql(to.user)}`;
 
 /**
  * Parses the rows of SHOW GRANTS, in which StarRocks does not quote object names. sys.grants_to_users is no
  * alternative: it expands ALL TABLES into the tables that exist today.
  */
-export function readRights(rows: readonly SqlRow[], to: Grantee): Rights {
+export function parseGrantRows(rows: readonly SqlRow[], to: Grantee): ParsedGrants {
   const rights = { roles: [] as string[], grants: [] as Grant[], others: [] as string[] };
   for (const { Grants: text = '', Catalog: catalog = '' } of rows) {
     const roles = /^GRANT '(\w+(?:', '\w+)*)' TO /.exec(text)?.[1];
@@ -82,7 +82,7 @@ function readGrants(text: string, to: Grantee): Grant[] | null {
 }
 
 /** StarRocks also writes ALL DATABASES for all pipes. Both have the privileges ALTER and DROP. */
-function databasesOrPipes(privileges: readonly string[]): Target | null {
+function databasesOrPipes(privileges: readonly string[]): GrantTarget | null {
   if (privileges.includes('USAGE')) return { kind: 'ALL PIPES' };
   return privileges.some(one => /^CREATE /.test(one)) ? { kind: 'ALL DATABASES' } : null;
 }
@@ -101,15 +101,15 @@ const TARGETS = [
   '(?<kind>CATALOG|RESOURCE GROUP|RESOURCE|STORAGE VOLUME|WAREHOUSE) (?<name>.+)',
 ].map(form => new RegExp(`^${form}$`, 's'));
 
-function readTarget(text: string): Target | null {
-  const user = text.startsWith('USER ') ? readUserName(text.slice('USER '.length)) : null;
+function readTarget(text: string): GrantTarget | null {
+  const user = text.startsWith('USER ') ? parseUserName(text.slice('USER '.length)) : null;
   if (user !== null) return { kind: 'USER', user };
   const { kind, ...names } = TARGETS.map(form => form.exec(text)?.groups).find(Boolean) ?? {};
   return kind === undefined ? null : { kind, ...names };
 }
 
-function targetText({ kind, database, name, takes, user }: Target): string {
-  if (user !== undefined) return `${kind} ${userText(user)}`;
+function targetText({ kind, database, name, takes, user }: GrantTarget): string {
+  if (user !== undefined) return `${kind} ${userIdentitySql(user)}`;
   if (new RegExp(IN_DATABASES).test(kind))
     return `${kind} IN ${database === undefined ? 'ALL DATABASES' : `DATABASE ${sqlName(database)}`}`;
   const names = [database, name].filter(part => part !== undefined);
@@ -117,8 +117,8 @@ function targetText({ kind, database, name, takes, user }: Target): string {
 }
 
 export const grantStatement = ({ privilege, on, to, mayPassOn }: Grant): string =>
-  `GRANT ${privilege} ON ${targetText(on)} TO ${granteeText(to)}${mayPassOn ? ' WITH GRANT OPTION' : ''}`;
+  `GRANT ${privilege} ON ${targetText(on)} TO ${granteeSql(to)}${mayPassOn ? ' WITH GRANT OPTION' : ''}`;
 
 /** Whether the right was granted on this table by its name. */
-export const isOnTable = ({ on }: Grant, database: string, table: string): boolean =>
+export const isGrantOnTable = ({ on }: Grant, database: string, table: string): boolean =>
   on.kind === 'TABLE' && on.database === database && on.name === table;

@@ -1,8 +1,8 @@
 import { sqlName } from '../../quoting.ts';
-import type { Cluster } from './change.ts';
+import type { Queryable } from './change.ts';
 
 /** An object of which a backup has only the name, because StarRocks hides its secrets or would start it at once. */
-export interface NotKept {
+export interface NameOnlyObject {
   /** The name in messages, such as `the pipe sales.from_s3`. */
   readonly what: string;
   /** Absent if the object belongs to the whole cluster. */
@@ -10,7 +10,7 @@ export interface NotKept {
 }
 
 /** One reader for each kind of object. */
-export const NOT_KEPT: Readonly<Record<string, (sql: Cluster) => Promise<NotKept[]>>> = {
+export const NAME_ONLY_READERS: Readonly<Record<string, (sql: Queryable) => Promise<NameOnlyObject[]>>> = {
   'external catalogs': async sql =>
     (await sql.query('SHOW CATALOGS')).flatMap(({ Catalog: name, Type: type }) =>
       type === 'Internal' ? [] : { what: `the external catalog ${name}` },
@@ -32,7 +32,7 @@ export const NOT_KEPT: Readonly<Record<string, (sql: Cluster) => Promise<NotKept
 };
 
 /** Functions can be restored only with the snapshot of a whole database, and only from StarRocks 3.4 on. */
-export const readFunctions = async (sql: Cluster, database: string): Promise<NotKept[]> =>
+export const readFunctions = async (sql: Queryable, database: string): Promise<NameOnlyObject[]> =>
   (await sql.query(`SHOW FUNCTIONS FROM ${sqlName(database)}`)).map(row => ({
     ...{ what: `the function ${database}.${Object.values(row)[0]}`, database },
   }));

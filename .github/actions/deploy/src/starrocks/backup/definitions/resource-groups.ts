@@ -1,7 +1,7 @@
 import { escape as quoted } from 'mysql2';
 import { propertyList, sqlName } from '../../quoting.ts';
 import type { SqlRow } from '../../rows.ts';
-import type { Change, Cluster } from './change.ts';
+import type { DefinitionChange, Queryable } from './change.ts';
 
 /** Says which queries belong to a group. `db` and `query_type` may have several values. */
 export type Classifier = Readonly<Record<string, readonly string[]>>;
@@ -14,7 +14,7 @@ export interface ResourceGroup {
 }
 
 /** Only VERBOSE shows the CPU share, which StarRocks requires to create a group. */
-export async function readGroups(sql: Cluster): Promise<ResourceGroup[]> {
+export async function readResourceGroups(sql: Queryable): Promise<ResourceGroup[]> {
   // A group has one row for each classifier.
   const rows = await sql.query('SHOW VERBOSE RESOURCE GROUPS ALL');
   return [...new Set(rows.map(({ name = '' }) => name))].map(name => {
@@ -60,7 +60,10 @@ const canMatch = (classifier: Classifier): boolean =>
   Object.keys(classifier).length > 0 && classifier['db']?.length !== 0;
 
 /** Returns the group without its rules for other databases than these. */
-export const forDatabases = (group: ResourceGroup, isWanted: (database: string) => boolean): ResourceGroup => ({
+export const groupLimitedToDatabases = (
+  group: ResourceGroup,
+  isWanted: (database: string) => boolean,
+): ResourceGroup => ({
   ...group,
   classifiers: group.classifiers
     .map(one => (one['db'] === undefined ? one : { ...one, db: one['db'].filter(isWanted) }))
@@ -77,7 +80,10 @@ function classifierText(classifier: Classifier): string {
 }
 
 /** Returns the changes that create missing groups and update existing ones. The databases must exist. */
-export function groupChanges(wanted: readonly ResourceGroup[], present: readonly ResourceGroup[]): Change[] {
+export function resourceGroupChanges(
+  wanted: readonly ResourceGroup[],
+  present: readonly ResourceGroup[],
+): DefinitionChange[] {
   return wanted.flatMap(group => {
     const now = present.find(({ name }) => name === group.name);
     // A group cannot be created from classifiers alone.

@@ -1,5 +1,5 @@
 import { propertyList, sqlName } from '../../quoting.ts';
-import { type Cluster, isRefusal } from './change.ts';
+import { isSqlRefusal, type Queryable } from './change.ts';
 import type { TableName } from './table-settings.ts';
 
 type Properties = Readonly<Record<string, string>>;
@@ -24,7 +24,7 @@ interface Job {
   readonly kafka: Properties;
 }
 
-export async function readLoads(sql: Cluster, database: string): Promise<RoutineLoad[]> {
+export async function readRoutineLoads(sql: Queryable, database: string): Promise<RoutineLoad[]> {
   const loads: RoutineLoad[] = [];
   for (const row of await sql.query(`SHOW ROUTINE LOAD FROM ${sqlName(database)}`)) {
     const { Name: name = '', TableName: table = '', State: state = '', Progress: progress = '' } = row;
@@ -38,9 +38,9 @@ export async function readLoads(sql: Cluster, database: string): Promise<Routine
   return loads;
 }
 
-async function readJob(sql: Cluster, { database, table, name }: TableName & { name: string }): Promise<Job | null> {
+async function readJob(sql: Queryable, { database, table, name }: TableName & { name: string }): Promise<Job | null> {
   const rows = await sql.query(`SHOW CREATE ROUTINE LOAD ${sqlName(database, name)}`).catch(error => {
-    if (!isRefusal(error)) throw error;
+    if (!isSqlRefusal(error)) throw error;
     return [];
   });
   const [, text = ''] = Object.values(rows[0] ?? {});
@@ -65,7 +65,7 @@ const nextOffset = (last: string): string =>
   last === 'OFFSET_ZERO' ? '0' : /^\d+$/.test(last) ? String(BigInt(last) + 1n) : last;
 
 /** Returns a note that helps the user restart the load at the offsets that it had when the backup began. */
-export function loadNote({ database, table, name, state, progress, job }: RoutineLoad): string {
+export function routineLoadNote({ database, table, name, state, progress, job }: RoutineLoad): string {
   const stopped = `The routine load ${database}.${name} did not come back${state === 'PAUSED' ? '; it was paused' : ''}.`;
   if (job === null) return `${stopped} It wrote into ${table}, and stood at ${JSON.stringify(progress)}.`;
   const offsets = Object.keys(progress).length > 0 && {

@@ -1,6 +1,6 @@
 import { propertyList, sqlName } from '../../quoting.ts';
-import { type DataTable, partitionsStatement, wideTable } from '../../replicas.ts';
-import type { Change, Cluster } from './change.ts';
+import { type DataTable, partitionsStatement, widestPartitionOf } from '../../replicas.ts';
+import type { DefinitionChange, Queryable } from './change.ts';
 
 export interface TableName {
   readonly database: string;
@@ -10,7 +10,7 @@ export interface TableName {
 type Properties = Readonly<Record<string, string>>;
 
 /** Properties by which StarRocks deletes the partitions of a table. */
-export type Expiry = Properties;
+export type PartitionExpiry = Properties;
 
 /** The properties of a table that a restore does not leave as they were. */
 export interface TableSettings extends TableName {
@@ -18,11 +18,11 @@ export interface TableSettings extends TableName {
   readonly replicas: number;
   /** Its colocation group; null for none. */
   readonly colocation: string | null;
-  readonly expiry: Expiry;
+  readonly expiry: PartitionExpiry;
 }
 
 /** Each kind of expiry, with the value that switches it off (DynamicPartitionUtil.java). */
-const HELD: Properties = {
+const EXPIRY_OFF: Properties = {
   'dynamic_partition.enable': 'false',
   partition_live_number: '-1',
   partition_ttl: '0 DAY',
@@ -30,28 +30,30 @@ const HELD: Properties = {
 };
 
 /** Returns the statement that StarRocks shows for a table or a view. */
-export async function createText(sql: Cluster, { database, table }: TableName): Promise<string> {
+export async function showCreateTable(sql: Queryable, { database, table }: TableName): Promise<string> {
   const [, text = ''] = Object.values((await sql.query(`SHOW CREATE TABLE ${sqlName(database, table)}`))[0] ?? {});
   return text;
 }
 
 /** Each property is on its own line, and StarRocks escapes nothing in a value. */
-async function readProperties(sql: Cluster, table: TableName): Promise<Properties> {
-  const text = await createText(sql, table);
+async function readProperties(sql: Queryable, table: TableName): Promise<Properties> {
+  const text = await showCreateTable(sql, table);
   const lines = text.slice(text.lastIndexOf('\nPROPERTIES (')).matchAll(/^"([\w.]+)" = "(.*?)"(?=,\n"|\n\))/gms);
   return Object.fromEntries([...lines].map(([, key, value]) => [key, value]));
 }
 
 const expiryIn = (properties: Properties): Properties =>
-  Object.fromEntries(Object.entries(properties).filter(([key, value]) => key in HELD && value !== HELD[key]));
+  Object.fromEntries(
+    Object.entries(properties).filter(([key, value]) => key in EXPIRY_OFF && value !== EXPIRY_OFF[key]),
+  );
 
-export const readExpiry = async (sql: Cluster, table: TableName): Promise<Expiry> =>
+export const readExpiry = async (sql: Queryable, table: TableName): Promise<PartitionExpiry> =>
   expiryIn(await readProperties(sql, table));
 
-export async function readSettings(sql: Cluster, of: DataTable): Promise<TableSettings> {
+export async function readTableSettings(sql: Queryable, of: DataTable): Promise<TableSettings> {
   const { database, table } = of;
   const properties = await readProperties(sql, of);
-  const { replicas } = wideTable(of, await sql.query(partitionsStatement(of)));
+  const { replicas } = widestPartitionOf(of, await sql.query(partitionsStatement(of)));
   return {
     ...{ database, table, replicas: replicas || Number(properties['replication_num'] ?? 1) },
     ...{ colocation: properties['colocate_with'] ?? null, expiry: expiryIn(properties) },
@@ -62,14 +64,14 @@ const setStatement = ({ database, table }: TableName, properties: Properties): s
   `ALTER TABLE ${sqlName(database, table)} SET (${propertyList(properties)})`;
 
 /** Returns one change for each kind of expiry, because StarRocks accepts only one such property in a statement. */
-export const holdChanges = (table: TableName, expiry: Expiry): Change[] =>
+export const suspendExpiryChanges = (table: TableName, expiry: PartitionExpiry): DefinitionChange[] =>
   Object.keys(expiry).map(key => ({
     what: `to switch off ${key} of ${table.database}.${table.table}, so it may soon delete old partitions`,
-    statements: [setStatement(table, { [key]: HELD[key] ?? '' })],
+    statements: [setStatement(table, { [key]: EXPIRY_OFF[key] ?? '' })],
   }));
 
 /** Returns a sentence for each suspended kind of expiry, with the statement that resumes it. */
-export const heldNotes = (table: TableName, expiry: Expiry): string[] =>
+export const suspendedExpiryNotes = (table: TableName, expiry: PartitionExpiry): string[] =>
   Object.entries(expiry).map(([key, value]) => {
     const more = key.startsWith('dynamic_') ? ' and gets no new ones, so loads will fail in time' : '';
     const start = setStatement(table, { [key]: value });
@@ -77,10 +79,13 @@ export const heldNotes = (table: TableName, expiry: Expiry): string[] =>
   });
 
 /** Replicas come first, because StarRocks cannot change them once a table is in a colocation group. */
-export function settingChanges(wanted: TableSettings, now: Pick<TableSettings, 'replicas' | 'colocation'>): Change[] {
+export function tableSettingChanges(
+  wanted: TableSettings,
+  now: Pick<TableSettings, 'replicas' | 'colocation'>,
+): DefinitionChange[] {
   const { database, table, replicas, colocation } = wanted;
   const number = String(replicas);
-  const changes: Change[] = [];
+  const changes: DefinitionChange[] = [];
   if (now.replicas !== replicas) {
     const partitions = `ALTER TABLE ${sqlName(database, table)} MODIFY PARTITION (*) SET (${propertyList({ replication_num: number })})`;
     changes.push({

@@ -1,9 +1,9 @@
 import { sqlName } from '../../quoting.ts';
-import type { Change } from './change.ts';
+import type { DefinitionChange } from './change.ts';
 import type { TableName } from './table-settings.ts';
 
 /** A view, a materialized view or an external table: it has no data in a backup. */
-export interface View extends TableName {
+export interface ViewDefinition extends TableName {
   /** As SHOW PROC has it: `VIEW`, `MATERIALIZED_VIEW`, `MYSQL`. */
   readonly type: string;
   /**
@@ -12,17 +12,17 @@ export interface View extends TableName {
   readonly text: string;
 }
 
-const isExternal = ({ type }: View): boolean => !type.endsWith('VIEW');
+const isExternal = ({ type }: ViewDefinition): boolean => !type.endsWith('VIEW');
 
-export const viewName = (view: View): string =>
+export const viewName = (view: ViewDefinition): string =>
   `the ${isExternal(view) ? 'external table' : view.type.toLowerCase().replace('_', ' ')} ${view.database}.${view.table}`;
 
 /** StarRocks shows a password as nothing, or as asterisks. */
-export const lacksSecret = (view: View): boolean =>
+export const hasHiddenPassword = (view: ViewDefinition): boolean =>
   isExternal(view) && /"password" = ""|" = "[^"\n]*\*{3}[^"\n]*"/.test(view.text);
 
 /** @param backends how many BEs can hold a replica: StarRocks refuses a materialized view that asks for more */
-export function viewChange(view: View, backends: number): Change {
+export function createViewChange(view: ViewDefinition, backends: number): DefinitionChange {
   const text = view.text
     .replace(/;\s*$/, '')
     .replace(/(?<=^"replication_num" = ")\d+/m, replicas => String(Math.min(Number(replicas), backends)));
