@@ -89,7 +89,9 @@ export function readCluster(input: {
   const ports = allocatePorts(portRequest(draft), readPreviousPorts(input.previous, input.tried));
   const found = [...checkRules(draft, validateAgainstSchema(clean)), ...ports.findings];
   const findings = dropPrematureAdvice([
-    ...[...mended.findings, ...renamed.findings, ...placed.findings],
+    ...mended.findings,
+    ...renamed.findings,
+    ...placed.findings,
     ...downgradeKnownSecrets(found, text, before),
   ]);
   const diagnostics = place(findings);

@@ -50,7 +50,8 @@ function command(
       : ['bash', `${bin}/with-secrets.sh`, `${STARROCKS_ROOT}/run/state/${service}/secrets`]),
     // be-entrypoint.sh keeps the state of a compute node in the folder be-cn.
     ...(run_as === null ? [] : ['bash', `${bin}/as-user.sh`, run_as, service === 'cn' ? 'be-cn' : service]),
-    ...['bash', `${bin}/${entrypoint}`],
+    'bash',
+    `${bin}/${entrypoint}`,
   ];
 }
 

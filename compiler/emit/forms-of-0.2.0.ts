@@ -69,10 +69,14 @@ const CONF = [COMPILED, '# ${NAME} is filled by StarRocks from the env file of t
 function layoutOf020(path: string, text: string): readonly string[] | null {
   if (path === 'conf/fe/fe.conf') {
     return [
-      ...[...CONF, 'LOG_DIR JAVA_OPTS', ''],
+      ...CONF,
+      'LOG_DIR JAVA_OPTS',
+      '',
       'run_mode priority_networks http_port rpc_port query_port edit_log_port meta_dir default_replication_num',
       '# A drained BE keeps its row until its container is gone: the deploy drops it then.',
-      ...['drop_backend_after_decommission', '', 'sys_log_level'],
+      'drop_backend_after_decommission',
+      '',
+      'sys_log_level',
       "# The container's log shows fe.log already. With true, every statement of every user would go there too.",
       'sys_log_to_console sys_log_enable_compress audit_log_enable_compress log_roll_size_mb profile_log_roll_size_mb',
       'sys_log_roll_num sys_log_delete_age audit_log_roll_num audit_log_delete_age dump_log_roll_num dump_log_delete_age',
@@ -81,12 +85,16 @@ function layoutOf020(path: string, text: string): readonly string[] | null {
   }
   if (/^conf\/[^/]+\/(be|cn)\.conf$/.test(path)) {
     return [
-      ...[...CONF, 'JAVA_OPTS_FOR_JDK_9_AND_LATER JAVA_OPTS', ''],
+      ...CONF,
+      'JAVA_OPTS_FOR_JDK_9_AND_LATER JAVA_OPTS',
+      '',
       'priority_networks be_port be_http_port heartbeat_service_port brpc_port starlet_port storage_root_path mem_limit',
       text.includes('}/spill/data\n')
         ? '# In the folder that `folders.be_spill` names.'
         : "# On the disk of the first storage folder: StarRocks' own place for it is inside the container.",
-      ...['spill_local_storage_dir', '', 'sys_log_level sys_log_roll_mode sys_log_roll_num'],
+      'spill_local_storage_dir',
+      '',
+      'sys_log_level sys_log_roll_mode sys_log_roll_num',
     ];
   }
   if (path === 'starrocks-fe.env') {

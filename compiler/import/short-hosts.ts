@@ -3,14 +3,39 @@ import { asPlainMapping, type PlainMapping, withoutEmptyValues } from './mapping
 
 /** Keys whose lines at a host are merged with those in `defaults`. */
 const MERGED_KEYS: ReadonlySet<string> = new Set([
-  ...['ports', 'fe_conf', 'be_conf', 'fe_env', 'be_env', 'fe_secrets', 'be_secrets', 'fe_files', 'be_files'],
+  'ports',
+  'fe_conf',
+  'be_conf',
+  'fe_env',
+  'be_env',
+  'fe_secrets',
+  'be_secrets',
+  'fe_files',
+  'be_files',
 ]);
 
 /** The keys that `defaults` may have for all hosts, in the order in which they are written. */
 const DEFAULTS_KEYS = [
-  ...['deploy_dir', 'be', 'ports', 'labels', 'resources', 'ulimits', 'fe_conf', 'be_conf'],
-  ...['fe_java_options', 'be_java_options', 'fe_env', 'be_env', 'fe_secrets', 'be_secrets', 'fe_files', 'be_files'],
-  ...['extra_hosts', 'run_as', 'folders', 'ssh'],
+  'deploy_dir',
+  'be',
+  'ports',
+  'labels',
+  'resources',
+  'ulimits',
+  'fe_conf',
+  'be_conf',
+  'fe_java_options',
+  'be_java_options',
+  'fe_env',
+  'be_env',
+  'fe_secrets',
+  'be_secrets',
+  'fe_files',
+  'be_files',
+  'extra_hosts',
+  'run_as',
+  'folders',
+  'ssh',
 ];
 
 /**

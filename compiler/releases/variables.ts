@@ -25,7 +25,20 @@ export const VARIABLES_SET_AT_FOUNDING: ReadonlyMap<string, string> = new Map([[
 
 /** SET GLOBAL refuses these: they are read-only, or belong to one session (GlobalVariable.java, SessionVariable.java). */
 export const NON_GLOBAL_VARIABLES: ReadonlySet<string> = new Set([
-  ...['version', 'version_comment', 'license', 'language', 'system_time_zone', 'run_mode', 'enable_tde'],
-  ...['lower_case_table_names', 'enable_table_name_case_insensitive', 'net_buffer_length', 'innodb_read_only'],
-  ...['transaction_read_only', 'resource_group', 'catalog', 'warehouse', 'custom_query_id'],
+  'version',
+  'version_comment',
+  'license',
+  'language',
+  'system_time_zone',
+  'run_mode',
+  'enable_tde',
+  'lower_case_table_names',
+  'enable_table_name_case_insensitive',
+  'net_buffer_length',
+  'innodb_read_only',
+  'transaction_read_only',
+  'resource_group',
+  'catalog',
+  'warehouse',
+  'custom_query_id',
 ]);

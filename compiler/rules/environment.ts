@@ -9,11 +9,30 @@ type Owner = `${'fe' | 'be'}_${'env' | 'secrets'}`;
 
 /** Variables of the env files that the entrypoints read: they replace those of the container. */
 const COMPILER_VARIABLES: ReadonlySet<string> = new Set([
-  ...['HOST_IP', 'CLUSTER', 'FE_INDEX', 'FE_ROLE', 'FE_HEAP_MIB', 'DEFAULT_REPLICATION_NUM'],
-  ...['HTTP_PORT', 'RPC_PORT', 'FE_QUERY_PORT', 'EDIT_LOG_PORT'],
-  ...['MASTER_HOST', 'MASTER_FE_HOST', 'MASTER_FE_EDIT_LOG_PORT', 'MASTER_FE_QUERY_PORT', 'FE_HOST'],
-  ...['BE_INDEX', 'BE_PORT', 'BE_HTTP_PORT', 'HEARTBEAT_PORT', 'BRPC_PORT', 'STARLET_PORT'],
-  ...['BE_MEM_LIMIT', 'BE_STORAGE_ROOT_PATH', 'BE_STORAGE_PATHS'],
+  'HOST_IP',
+  'CLUSTER',
+  'FE_INDEX',
+  'FE_ROLE',
+  'FE_HEAP_MIB',
+  'DEFAULT_REPLICATION_NUM',
+  'HTTP_PORT',
+  'RPC_PORT',
+  'FE_QUERY_PORT',
+  'EDIT_LOG_PORT',
+  'MASTER_HOST',
+  'MASTER_FE_HOST',
+  'MASTER_FE_EDIT_LOG_PORT',
+  'MASTER_FE_QUERY_PORT',
+  'FE_HOST',
+  'BE_INDEX',
+  'BE_PORT',
+  'BE_HTTP_PORT',
+  'HEARTBEAT_PORT',
+  'BRPC_PORT',
+  'STARLET_PORT',
+  'BE_MEM_LIMIT',
+  'BE_STORAGE_ROOT_PATH',
+  'BE_STORAGE_PATHS',
 ]);
 
 /** Variables that the start scripts of StarRocks set anew (start_fe.sh, start_backend.sh, common.sh). */

@@ -17,7 +17,8 @@ export async function checkBackup(): Promise<string[]> {
   const machine = { address: 'here', clock_skew_ms: 0, forward: async () => connect(server.port, '127.0.0.1') };
   const bucket = new BackupBucket(
     {
-      ...{ location: 's3://backups', properties: { 'aws.s3.endpoint': `http://127.0.0.1:${server.port}` } },
+      location: 's3://backups',
+      properties: { 'aws.s3.endpoint': `http://127.0.0.1:${server.port}` },
       secrets: { 'aws.s3.access_key': 'open', 'aws.s3.secret_key': 'sesame' },
     },
     { machines: () => [machine], cluster: 'bench', timeoutMs: 60_000 },

@@ -7,16 +7,28 @@ const RELEASE = '4.1.8';
 /** The settings that people change most, each with another value than its default. */
 const SETTINGS = {
   fe_conf: {
-    ...{ qe_slow_log_ms: 3000, qe_max_connection: 2048, max_running_txn_num_per_db: 2000 },
-    ...{ stream_load_default_timeout_second: 1200, tablet_sched_max_balancing_tablets: 100 },
-    ...{ enable_statistic_collect: false, audit_log_json_format: true, sys_log_level: 'WARN' },
-    ...{ lake_compaction_max_tasks: 32, authentication_ldap_simple_server_host: 'ldap.internal' },
+    qe_slow_log_ms: 3000,
+    qe_max_connection: 2048,
+    max_running_txn_num_per_db: 2000,
+    stream_load_default_timeout_second: 1200,
+    tablet_sched_max_balancing_tablets: 100,
+    enable_statistic_collect: false,
+    audit_log_json_format: true,
+    sys_log_level: 'WARN',
+    lake_compaction_max_tasks: 32,
+    authentication_ldap_simple_server_host: 'ldap.internal',
     catalog_trash_expire_second: 172_800,
   },
   be_conf: {
-    ...{ tablet_max_versions: 900, update_compaction_per_tablet_min_interval_seconds: 60, datacache_mem_size: '10%' },
-    ...{ load_process_max_memory_limit_percent: 25, cumulative_compaction_num_threads_per_disk: 2, compact_threads: 8 },
-    ...{ trash_file_expire_time_sec: 3600, streaming_load_rpc_max_alive_time_sec: 2400, sys_log_level: 'WARNING' },
+    tablet_max_versions: 900,
+    update_compaction_per_tablet_min_interval_seconds: 60,
+    datacache_mem_size: '10%',
+    load_process_max_memory_limit_percent: 25,
+    cumulative_compaction_num_threads_per_disk: 2,
+    compact_threads: 8,
+    trash_file_expire_time_sec: 3600,
+    streaming_load_rpc_max_alive_time_sec: 2400,
+    sys_log_level: 'WARNING',
   },
 } as const;
 

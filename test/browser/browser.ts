@@ -46,11 +46,21 @@ export class Browser {
 
   constructor() {
     const flags = [
-      ...['--headless', '--no-sandbox', '--disable-gpu', '--disable-dev-shm-usage', '--hide-scrollbars'],
-      ...['--no-first-run', '--disable-background-networking', '--disable-component-update', '--disable-extensions'],
+      '--headless',
+      '--no-sandbox',
+      '--disable-gpu',
+      '--disable-dev-shm-usage',
+      '--hide-scrollbars',
+      '--no-first-run',
+      '--disable-background-networking',
+      '--disable-component-update',
+      '--disable-extensions',
       // A page that asks for anything of others gets nothing, and says so.
-      ...['--host-resolver-rules=MAP * ~NOTFOUND', '--proxy-server=127.0.0.1:9'],
-      ...[`--user-data-dir=${join(this.#folder, 'profile')}`, '--remote-debugging-pipe', 'about:blank'],
+      '--host-resolver-rules=MAP * ~NOTFOUND',
+      '--proxy-server=127.0.0.1:9',
+      `--user-data-dir=${join(this.#folder, 'profile')}`,
+      '--remote-debugging-pipe',
+      'about:blank',
     ];
     this.#child = spawn(PROGRAM, flags, {
       env: { PATH: process.env['PATH'], HOME: this.#folder, LANG: 'C.UTF-8', TZ: 'UTC' },

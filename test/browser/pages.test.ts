@@ -136,7 +136,8 @@ describeInBrowser('what GitHub shows', () => {
     expect(page.words).toContain('no such env variable: NOPE\nStarRocksFE start failed');
     expect(page.folds).toEqual(
       ['1 finding', '3 hosts', '3 steps, with reasons and times', 'SHOW FRONTENDS', 'SHOW BACKENDS'].map(title => ({
-        ...{ title, closed: true },
+        title,
+        closed: true,
       })),
     );
   });

@@ -37,33 +37,52 @@ const failed: RunReport = report({
   steps: [
     ...report().steps,
     {
-      ...{ title: 'restart starrocks-fe on 10.88.0.12', host: '10.88.0.12', service: 'starrocks-fe' },
-      ...{ reason: 'conf/fe/fe.conf differs', outcome: 'failed' },
-      ...{ started: '2026-11-23T12:00:13.000Z', ended: '2026-11-23T12:05:13.000Z' },
+      title: 'restart starrocks-fe on 10.88.0.12',
+      host: '10.88.0.12',
+      service: 'starrocks-fe',
+      reason: 'conf/fe/fe.conf differs',
+      outcome: 'failed',
+      started: '2026-11-23T12:00:13.000Z',
+      ended: '2026-11-23T12:05:13.000Z',
     },
     {
-      ...{ title: 'restart starrocks-fe on 10.88.0.13', host: '10.88.0.13', service: 'starrocks-fe' },
-      ...{ reason: 'conf/fe/fe.conf differs', outcome: 'not-begun', started: null, ended: null },
+      title: 'restart starrocks-fe on 10.88.0.13',
+      host: '10.88.0.13',
+      service: 'starrocks-fe',
+      reason: 'conf/fe/fe.conf differs',
+      outcome: 'not-begun',
+      started: null,
+      ended: null,
     },
   ],
   dangers: ['The leader restarts: writes and DDL pause for some seconds while another FE is elected.'],
   problems: [
     {
-      ...{ code: 'E_FE_NOT_READY', host: '10.88.0.12', step: 'restart starrocks-fe on 10.88.0.12' },
-      ...{ message: 'It was not ready within 300 s.', hint: 'Mend the conf in cluster.yaml and merge again.' },
+      code: 'E_FE_NOT_READY',
+      host: '10.88.0.12',
+      step: 'restart starrocks-fe on 10.88.0.12',
+      message: 'It was not ready within 300 s.',
+      hint: 'Mend the conf in cluster.yaml and merge again.',
       detail: ['com.starrocks.common.InvalidConfException: no such env variable: NOPE', 'StarRocksFE start failed'],
     },
   ],
   diagnoses: [
     {
-      ...{ node: '10.88.0.12/starrocks-fe', code: 'D_CONF', seen: 'no such env variable: NOPE' },
-      ...{ cause: 'The conf names an environment variable that does not exist.', todo: 'Correct it and deploy.' },
+      node: '10.88.0.12/starrocks-fe',
+      code: 'D_CONF',
+      seen: 'no such env variable: NOPE',
+      cause: 'The conf names an environment variable that does not exist.',
+      todo: 'Correct it and deploy.',
     },
   ],
   findings: [
     {
-      ...{ kind: 'dead', severity: 'error', node: '10.88.0.12/starrocks-fe', expected: 'Alive=true' },
-      ...{ found: 'Alive=false', hint: 'See the causes above.' },
+      kind: 'dead',
+      severity: 'error',
+      node: '10.88.0.12/starrocks-fe',
+      expected: 'Alive=true',
+      found: 'Alive=false',
+      hint: 'See the causes above.',
     },
   ],
 });
@@ -73,9 +92,13 @@ const bigWaves = big.waves.map(wave => ({ ...wave, steps: wave.steps.map(planned
 
 /** A rollout over thirty BEs, of which the thirteenth did not come back. */
 const failedOfThirty: RunReport = report({
-  ...{ outcome: 'failed', waves: bigWaves, frontends: [], backends: [] },
+  outcome: 'failed',
+  waves: bigWaves,
+  frontends: [],
+  backends: [],
   hosts: big.hosts.map(({ address }, at) => ({
-    ...{ address, services: ['starrocks-be'] },
+    address,
+    services: ['starrocks-be'],
     ...(at < 12
       ? { outcome: 'applied', why: 'restart' }
       : at === 12
@@ -86,32 +109,54 @@ const failedOfThirty: RunReport = report({
     .flatMap(({ steps }) => steps)
     .filter(({ action }) => action === 'restart')
     .map(({ title, host, service, reason }, at) => ({
-      ...{ title, host, service, reason, started: null, ended: null },
+      title,
+      host,
+      service,
+      reason,
+      started: null,
+      ended: null,
       outcome: at < 12 ? 'done' : at === 12 ? 'failed' : 'not-begun',
     })),
   problems: [
     {
-      ...{ code: 'E_BE_NOT_READY', host: '192.168.1.22', step: 'restart starrocks-be on 192.168.1.22' },
-      ...{ message: 'It was not ready within 300 s.', hint: 'See its log, and deploy again.' },
+      code: 'E_BE_NOT_READY',
+      host: '192.168.1.22',
+      step: 'restart starrocks-be on 192.168.1.22',
+      message: 'It was not ready within 300 s.',
+      hint: 'See its log, and deploy again.',
     },
   ],
 });
 
 const stoppedBes: RunReport = report({
-  ...{ mode: 'drift', outcome: 'differs', hosts: [], findings: [] },
+  mode: 'drift',
+  outcome: 'differs',
+  hosts: [],
+  findings: [],
   steps: big.hosts.map(({ address }) => ({
-    ...{ title: `start starrocks-be on ${address}`, host: address, service: 'starrocks-be' },
-    ...{ reason: 'its container is exited', outcome: 'planned', started: null, ended: null },
+    title: `start starrocks-be on ${address}`,
+    host: address,
+    service: 'starrocks-be',
+    reason: 'its container is exited',
+    outcome: 'planned',
+    started: null,
+    ended: null,
   })),
 });
 
 const drifted: RunReport = report({
-  ...{ mode: 'drift', outcome: 'differs', steps: [] },
+  mode: 'drift',
+  outcome: 'differs',
+  steps: [],
   hosts: [{ address: '10.88.0.13', outcome: 'failed', why: 'no route to host', services: [] }],
   findings: [
     {
-      ...{ kind: 'stranger', severity: 'warning', node: '10.88.0.19:9050', expected: 'no such node' },
-      ...{ found: 'a BE that nobody declared', hint: 'Run `drop`.' },
+      kind: 'stranger',
+      severity: 'warning',
+      node: '10.88.0.19:9050',
+      expected: 'no such node',
+      found: 'a BE that nobody declared',
+      hint: 'Run `drop`.',
     },
   ],
 });
@@ -136,7 +181,10 @@ export const pages = {
   'thirty hosts upgraded': plan(yaml(thirty), yaml(thirty).replace('3.3.18', '3.4.10')),
   'thirty hosts refused': plan(yaml(thirty), yaml(thirty, 'defaults: { ports: { heartbeat_service_port: 19050 } }\n')),
   'update of the program': updatePullRequestBody({
-    ...{ from: '0.2.0', to: '0.3.0', source: 'acme/starrocks-ha', checked: `SHA-256 ${'4f'.repeat(32)}, as expected` },
+    from: '0.2.0',
+    to: '0.3.0',
+    source: 'acme/starrocks-ha',
+    checked: `SHA-256 ${'4f'.repeat(32)}, as expected`,
     notes: '## 0.3.0\n\n- Deploys measure how long queries fail.\n- `look` tells which disks fill up.',
     patches: [
       workflowPatch({

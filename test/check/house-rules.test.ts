@@ -36,8 +36,16 @@ const importers = (wanted: RegExp): string[] =>
 
 /** What differs between two runs, or two machines, and needs no import. */
 const impureGlobals = [
-  ...['Date.now', 'Math.random', 'process', 'fetch', 'crypto', 'performance', 'globalThis'],
-  ...['setTimeout', 'setInterval', 'setImmediate'],
+  'Date.now',
+  'Math.random',
+  'process',
+  'fetch',
+  'crypto',
+  'performance',
+  'globalThis',
+  'setTimeout',
+  'setInterval',
+  'setImmediate',
 ];
 
 /** Files of a folder that use one of these globals: esbuild knows them from what a file itself calls so. */

@@ -24,7 +24,8 @@ let said = '';
 beforeAll(async () => {
   watch = new ArgvWatch(formsOf(KEYS.BACKUP_KEY));
   s3 = await startS3({
-    ...{ address: '127.0.64.10', bucket: 'backups' },
+    address: '127.0.64.10',
+    bucket: 'backups',
     keys: { access_key: KEYS.BACKUP_ID, secret_key: KEYS.BACKUP_KEY },
   });
   cluster.project.env = { ...KEYS };
@@ -41,8 +42,11 @@ beforeAll(async () => {
   });
   await cluster.deploy();
   for (const statement of [
-    ...['CREATE DATABASE sales', 'CREATE TABLE sales.orders (id BIGINT)', 'INSERT INTO sales.orders VALUES (7)'],
-    ...["CREATE USER ann IDENTIFIED BY 'hidden'", 'GRANT SELECT ON ALL TABLES IN DATABASE sales TO USER ann'],
+    'CREATE DATABASE sales',
+    'CREATE TABLE sales.orders (id BIGINT)',
+    'INSERT INTO sales.orders VALUES (7)',
+    "CREATE USER ann IDENTIFIED BY 'hidden'",
+    'GRANT SELECT ON ALL TABLES IN DATABASE sales TO USER ann',
   ])
     await cluster.sql(cluster.host(0), statement);
 });

@@ -105,9 +105,12 @@ function begin(program: string, args: readonly string[], env: Env): { child: Chi
 }
 
 const files = (of: Project = project): string[] => [
-  ...['--generated', of.generated],
-  ...['--cluster', join(of.folder, 'cluster.yaml')],
-  ...['--known-hosts', join(of.folder, 'known_hosts')],
+  '--generated',
+  of.generated,
+  '--cluster',
+  join(of.folder, 'cluster.yaml'),
+  '--known-hosts',
+  join(of.folder, 'known_hosts'),
 ];
 
 /** The words behind `npm` that do one thing by hand. */
@@ -353,7 +356,8 @@ describe('an operator', () => {
     );
     const refused = await command('sql', [...reach(), 'SELEC 1; SELECT 2']);
     expect(refused).toEqual({
-      ...{ code: 1, stdout: '' },
+      code: 1,
+      stdout: '',
       stderr: expect.stringMatching(/^ERROR 1064 \(HY000\): Getting syntax error/),
     });
   });
@@ -642,7 +646,10 @@ describe('unlock', () => {
   it('is remembered by the machine that it freed, with what it ended and why', async () => {
     const [last] = await json('history', '--hosts', '127.0.0.182');
     expect(last).toMatchObject({
-      ...{ mode: 'unlock', outcome: 'changed', actor: 'ada', why: 'its run is gone' },
+      mode: 'unlock',
+      outcome: 'changed',
+      actor: 'ada',
+      why: 'its run is gone',
       hosts: ['127.0.0.182'],
     });
     expect(last.notes).toEqual([expect.stringMatching(/^The lock of 127\.0\.0\.182, held by .+ stopped: .*sleep/)]);

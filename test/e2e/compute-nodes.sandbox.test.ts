@@ -55,8 +55,14 @@ describe('compute nodes', () => {
     declare(CONF, [0, 1, 2, 3], '3.4.10');
     const upgrades = nodes(await cluster.deploy()).filter(title => title.startsWith('upgrade'));
     expect(upgrades.map(title => title.split(' ')[1])).toEqual([
-      ...['starrocks-be', 'starrocks-be', 'starrocks-be', 'starrocks-cn', 'starrocks-cn'],
-      ...['starrocks-fe', 'starrocks-fe', 'starrocks-fe'],
+      'starrocks-be',
+      'starrocks-be',
+      'starrocks-be',
+      'starrocks-cn',
+      'starrocks-cn',
+      'starrocks-fe',
+      'starrocks-fe',
+      'starrocks-fe',
     ]);
   });
 });

@@ -84,7 +84,8 @@ describeInLab('the causes of trouble on real machines', () => {
     expect(found.diagnoses.slice(0, 2)).toMatchObject([
       { node: `${host(1).address}/starrocks-be`, code: 'D_STOPPED' },
       {
-        ...{ node: `${host(2).address}/starrocks-be`, code: 'D_PORT_TAKEN' },
+        node: `${host(2).address}/starrocks-be`,
+        code: 'D_PORT_TAKEN',
         seen: expect.stringMatching(/^port 9050 is held by python3 \(\d+\)$/),
       },
     ]);
@@ -137,7 +138,8 @@ describeInLab('the causes of trouble on real machines', () => {
         seen: expect.stringMatching(/sudo/),
       }),
       expect.objectContaining({
-        ...{ host: host(1).address, check: 'Docker Engine' },
+        host: host(1).address,
+        check: 'Docker Engine',
         mend: expect.stringMatching(/^sudo systemctl enable --now docker /),
       }),
     ]);

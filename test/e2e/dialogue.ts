@@ -23,7 +23,8 @@ export function dialogue(
 ): Promise<Said> {
   const command = words.map(shellQuote).join(' ');
   const child = spawn('script', ['--quiet', '--return', '--command', command, '/dev/null'], {
-    ...{ cwd, stdio: ['pipe', 'pipe', 'inherit'] },
+    cwd,
+    stdio: ['pipe', 'pipe', 'inherit'],
     // A job of a CI system is not asked.
     env: { ...process.env, CI: '', TERM_PROGRAM: '', ...env },
   });

@@ -77,8 +77,14 @@ export function dockerContract(machine: () => Machine): void {
   it('prints a definition, with all values, from which Compose makes no other container', async () => {
     const before = await id();
     const printed = await docker(
-      ...['compose', '--project-directory', folder(), '--env-file', `${folder()}/.env`],
-      ...['-f', `${folder()}/docker-compose.yml`, 'config'],
+      'compose',
+      '--project-directory',
+      folder(),
+      '--env-file',
+      `${folder()}/.env`,
+      '-f',
+      `${folder()}/docker-compose.yml`,
+      'config',
     );
     expect(printed.stdout).toMatch(/^services:\n {2}starrocks-fe:\n {4}\S/m);
     await write('docker-compose.yml', printed.stdout);

@@ -44,16 +44,15 @@ it('`init` asks for addresses, user and folder, and proposes what it has seen on
   );
   expect([code, questions], text).toEqual([
     0,
-    [
-      ...['Addresses of its machines', "the machines' own fingerprints", 'SSH user [', 'Folder for the data'],
-      'Write them?',
-    ],
+    ['Addresses of its machines', "the machines' own fingerprints", 'SSH user [', 'Folder for the data', 'Write them?'],
   ]);
   expect(text).toMatch(/a deploy copies all of it\. Free on every machine: .*\/ \d+ GB/);
   const file = join(repository(), 'cluster.yaml');
   const document = parseDocument(readFileSync(file, 'utf8'));
   expect(document.toJS()).toMatchObject({
-    ...{ cluster: 'analytics', master_host: '127.0.41.1', hosts: addresses() },
+    cluster: 'analytics',
+    master_host: '127.0.41.1',
+    hosts: addresses(),
     defaults: { deploy_dir: '/srv/starrocks', ssh: { port: sandbox.host(0).sshPort } },
   });
   // The machines of a sandbox share one disk, and small memory.
@@ -124,8 +123,11 @@ it('a fourth machine is prepared alone, and joins', async () => {
   const { code, text, questions } = await dialogue(
     [process.execPath, ...program(), 'deploy'],
     {
-      ...{ 'Compile it now?': '', "the machines' own fingerprints": 'yes' },
-      ...{ 'Make these changes on 1 machine, as root?': 'y', 'Commit it?': '', 'Do this?': 'y' },
+      'Compile it now?': '',
+      "the machines' own fingerprints": 'yes',
+      'Make these changes on 1 machine, as root?': 'y',
+      'Commit it?': '',
+      'Do this?': 'y',
     },
     { cwd: repository(), env },
   );

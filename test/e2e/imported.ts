@@ -13,7 +13,11 @@ export async function imported(cluster: Cluster<LabHost>, known: string): Promis
   await writeFile(knownHosts, known);
   const ssh = { user: 'root', port: 22 };
   const { cluster: found, machines } = await inspectCluster(cluster.host(0).address, {
-    ...{ user: 'root', ssh: true, sshUser: ssh.user, sshPort: ssh.port, knownHosts },
+    user: 'root',
+    ssh: true,
+    sshUser: ssh.user,
+    sshPort: ssh.port,
+    knownHosts,
     identity: project.keepKey(),
   });
   return importRunningCluster(found, machines, ssh);

@@ -41,8 +41,11 @@ describe('backups', () => {
     const leader = await cluster.leader();
     for (const statement of [
       'CREATE REPOSITORY store WITH BROKER ON LOCATION "hdfs://name-node/backups"',
-      ...['CREATE DATABASE old', 'CREATE TABLE old.orders (id BIGINT)', 'CREATE DATABASE sales'],
-      ...['CREATE TABLE sales.orders (id BIGINT)', 'BACKUP SNAPSHOT old.monday TO store ON (orders)'],
+      'CREATE DATABASE old',
+      'CREATE TABLE old.orders (id BIGINT)',
+      'CREATE DATABASE sales',
+      'CREATE TABLE sales.orders (id BIGINT)',
+      'BACKUP SNAPSHOT old.monday TO store ON (orders)',
       'DROP TABLE IF EXISTS old.orders FORCE',
     ])
       await cluster.sql(leader, statement);

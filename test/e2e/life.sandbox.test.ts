@@ -99,7 +99,8 @@ describe('a cluster of some machines', () => {
     declare(5000);
     const report = await cluster.run('deploy');
     expect([report.outcome, problemsOf(report), laterOf(report).sort()]).toEqual([
-      ...['differs', []],
+      'differs',
+      [],
       [0, 1, 2].map(index => `E_GATE ${host(index).address}`),
     ]);
     expect(report.waiting?.[0]?.message).toMatch(

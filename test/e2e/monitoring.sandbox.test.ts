@@ -119,13 +119,14 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
     });
     play(three, 'fe', { starrocks_fe_max_journal_id: 1 });
     await untilFired(
-      ...['StarRocksDiskFilling', 'StarRocksDiskFull', 'StarRocksDiskBroken', 'StarRocksLoadsFail'],
-      ...[
-        'StarRocksRoutineLoadPaused',
-        'StarRocksFollowerBehind',
-        'StarRocksBeWithoutHeartbeat',
-        'StarRocksDrainStuck',
-      ],
+      'StarRocksDiskFilling',
+      'StarRocksDiskFull',
+      'StarRocksDiskBroken',
+      'StarRocksLoadsFail',
+      'StarRocksRoutineLoadPaused',
+      'StarRocksFollowerBehind',
+      'StarRocksBeWithoutHeartbeat',
+      'StarRocksDrainStuck',
     );
   });
 

@@ -106,8 +106,12 @@ describe('a cluster on object storage', () => {
     await cluster.sql(cluster.host(0), 'CREATE DATABASE e');
     const upgrades = nodes(await cluster.deploy()).filter(title => title.startsWith('upgrade'));
     expect(upgrades.map(title => title.split(' ')[1])).toEqual([
-      ...['starrocks-cn', 'starrocks-cn', 'starrocks-cn'],
-      ...['starrocks-fe', 'starrocks-fe', 'starrocks-fe'],
+      'starrocks-cn',
+      'starrocks-cn',
+      'starrocks-cn',
+      'starrocks-fe',
+      'starrocks-fe',
+      'starrocks-fe',
     ]);
   });
 });

@@ -101,8 +101,12 @@ describe('look', () => {
   /** A person who has no cluster.yaml: an address, a password, and an SSH key. */
   const looked = (more: Partial<LookOptions> = {}) =>
     inspectCluster(address(1), {
-      ...{ user: 'root', ssh: true, sshUser: 'root', sshPort: host(0).sshPort },
-      ...{ identity: project.keepKey(), knownHosts: join(project.folder, 'known_hosts') },
+      user: 'root',
+      ssh: true,
+      sshUser: 'root',
+      sshPort: host(0).sshPort,
+      identity: project.keepKey(),
+      knownHosts: join(project.folder, 'known_hosts'),
       ...more,
     });
 

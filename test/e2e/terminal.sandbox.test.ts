@@ -32,8 +32,12 @@ const command = (...args: string[]): Promise<Ran> => ran(words(args));
 const onTerminal = (...args: string[]): Promise<Ran> => answering(null, ...args);
 
 const inTerminal = (args: readonly string[]): string[] => [
-  ...['script', '--quiet', '--return', '--command'],
-  ...[words(args).map(shellQuote).join(' '), '/dev/null'],
+  'script',
+  '--quiet',
+  '--return',
+  '--command',
+  words(args).map(shellQuote).join(' '),
+  '/dev/null',
 ];
 
 /** Does the same, with a person who types this line when a question appears. */

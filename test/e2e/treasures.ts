@@ -19,7 +19,8 @@ const TABLES: readonly Table[] = [
   {
     name: 'sales.orders',
     shape: `(id INT NOT NULL, d DATE NOT NULL, amount DECIMAL(18,2)) DUPLICATE KEY(id) PARTITION BY RANGE(d) (${MONTHS})`,
-    ...{ row: "g, date_add('2026-01-20', g), g * 1.25", properties: { colocate_with: 'g1' } },
+    row: "g, date_add('2026-01-20', g), g * 1.25",
+    properties: { colocate_with: 'g1' },
   },
   {
     name: 'sales.customers',
@@ -48,15 +49,19 @@ const TABLES: readonly Table[] = [
   {
     name: 'sales.`明细`',
     shape: '(id INT, `名称` VARCHAR(30)) DUPLICATE KEY(id)',
-    ...{ row: "g, concat('名', g)", properties: { replication_num: '1' } },
+    row: "g, concat('名', g)",
+    properties: { replication_num: '1' },
   },
   {
     name: 'aging.dyn',
     shape: '(id INT, d DATE NOT NULL) DUPLICATE KEY(id) PARTITION BY RANGE(d) ()',
     row: null,
     properties: {
-      ...{ 'dynamic_partition.enable': 'true', 'dynamic_partition.time_unit': 'DAY', 'dynamic_partition.prefix': 'p' },
-      ...{ 'dynamic_partition.start': '-3', 'dynamic_partition.end': '1' },
+      'dynamic_partition.enable': 'true',
+      'dynamic_partition.time_unit': 'DAY',
+      'dynamic_partition.prefix': 'p',
+      'dynamic_partition.start': '-3',
+      'dynamic_partition.end': '1',
     },
   },
   { name: 'aging.live', shape: BY_DAY, row: 'g, current_date()', properties: { partition_live_number: '3' } },
@@ -79,12 +84,12 @@ export const TREASURES: readonly string[] = [
   'CREATE VIEW sales.big AS SELECT id, amount FROM sales.orders WHERE amount > 10',
   'CREATE MATERIALIZED VIEW sales.by_day DISTRIBUTED BY HASH(d) BUCKETS 1 REFRESH ASYNC AS SELECT d, sum(amount) s FROM sales.orders GROUP BY d',
   'CREATE VIEW reports.top AS SELECT d, s FROM sales.by_day WHERE s > 10',
-  ...['CREATE ROLE analyst', 'CREATE ROLE senior', 'GRANT analyst TO ROLE senior'],
-  ...[
-    'CREATE USER ann DEFAULT ROLE analyst',
-    'GRANT db_admin TO ann',
-    "CREATE USER 'bob'@'10.%' IDENTIFIED BY 'hidden'",
-  ],
+  'CREATE ROLE analyst',
+  'CREATE ROLE senior',
+  'GRANT analyst TO ROLE senior',
+  'CREATE USER ann DEFAULT ROLE analyst',
+  'GRANT db_admin TO ann',
+  "CREATE USER 'bob'@'10.%' IDENTIFIED BY 'hidden'",
   "ALTER USER ann SET PROPERTIES ('max_user_connections' = '7')",
   "CREATE RESOURCE GROUP etl TO (user = 'bob', query_type IN ('insert')) WITH ('cpu_weight' = '1', 'mem_limit' = '20%', 'concurrency_limit' = '5')",
   "CREATE RESOURCE GROUP bi TO (role = 'analyst'), (db = 'sales') WITH ('cpu_weight' = '1', 'mem_limit' = '30%', 'spill_mem_limit_threshold' = '80%')",
@@ -96,7 +101,8 @@ export const TREASURES: readonly string[] = [
   "GRANT INSERT, SELECT ON TABLE sales.`order` TO USER 'bob'@'10.%' WITH GRANT OPTION",
   "GRANT SELECT ON TABLE sales.`明细` TO USER 'bob'@'10.%'",
   "GRANT IMPERSONATE ON USER 'bob'@'10.%' TO USER ann",
-  ...["SET GLOBAL time_zone = 'Europe/Berlin'", 'SET GLOBAL query_timeout = 777'],
+  "SET GLOBAL time_zone = 'Europe/Berlin'",
+  'SET GLOBAL query_timeout = 777',
 ];
 
 /** Ids are new after a restore, and the order of rows and of roles follows them. */

@@ -75,8 +75,12 @@ export class GitData {
     if (path === 'pulls') {
       const { title, body: text, head, base } = body as Record<string, string>;
       const pull: StoredPull = {
-        ...{ number: 70 + this.pulls.length, state: 'open', title: title ?? '', body: text ?? '' },
-        ...{ head: head ?? '', base: base ?? '' },
+        number: 70 + this.pulls.length,
+        state: 'open',
+        title: title ?? '',
+        body: text ?? '',
+        head: head ?? '',
+        base: base ?? '',
       };
       this.pulls.push(pull);
       return { status: 201, value: pull };

@@ -28,7 +28,8 @@ export const patches: readonly Patch[] = readdirSync('test/mutations')
     const text = readFileSync(join('test/mutations', name), 'utf8');
     const tests = [...text.matchAll(/^Test: (\S+) > (.+)\n((?:Says: .+\n)*)/gm)];
     const missedBy = tests.map(([, file = '', name = '', says = '']) => ({
-      ...{ file, name },
+      file,
+      name,
       says: says.replaceAll('Says: ', '').trimEnd(),
     }));
     return { name, text, missedBy };

@@ -57,8 +57,15 @@ const PACE: Environment = { STANDIN_SPEED: '8', STANDIN_START_MS: '400' };
 /** Nothing else usually listens on these addresses of a developer's machine. */
 const FIRST = 31;
 const STARROCKS_PORTS = {
-  ...{ http_port: 8030, rpc_port: 9020, query_port: 9030, edit_log_port: 9010 },
-  ...{ be_port: 9060, be_http_port: 8040, heartbeat_service_port: 9050, brpc_port: 8060, starlet_port: 9070 },
+  http_port: 8030,
+  rpc_port: 9020,
+  query_port: 9030,
+  edit_log_port: 9010,
+  be_port: 9060,
+  be_http_port: 8040,
+  heartbeat_service_port: 9050,
+  brpc_port: 8060,
+  starlet_port: 9070,
 };
 /** These ports are below those that the kernel assigns, so they are still free when a host boots again. */
 const [SSH_PORT, DOCKER_PORT] = [19_022, 19_375];
@@ -406,7 +413,8 @@ const isFree = (address: string, port: number): Promise<boolean> =>
 
 const portsOf = (shift: number): number[] => [
   ...Object.values(STARROCKS_PORTS).map(port => port + shift),
-  ...[SSH_PORT, DOCKER_PORT],
+  SSH_PORT,
+  DOCKER_PORT,
 ];
 
 async function takenPort(address: string, shift: number): Promise<number | undefined> {

@@ -92,7 +92,11 @@ describe('a repository in a bucket', () => {
     const files = s3.objects().flatMap(name => /__ss_rows\/(.*)\.[\da-f]{32}\._S3rver_object$/.exec(name)?.[1] ?? []);
     const tablet = '__ss_content/__db_0/__tbl_0/__part_0/__idx_0/__0';
     expect(files.map(name => name.replace(/\d[\da-f-]*/g, '0')).toSorted()).toEqual([
-      ...['__info_0', '__meta', `${tablet}/0.dcgs_snapshot`, `${tablet}/0.hdr`, `${tablet}/0_0.dat`],
+      '__info_0',
+      '__meta',
+      `${tablet}/0.dcgs_snapshot`,
+      `${tablet}/0.hdr`,
+      `${tablet}/0_0.dat`,
     ]);
     const [{ Timestamp: time } = {}] = await fe.sql("SHOW SNAPSHOT ON bucket WHERE SNAPSHOT = 'rows'");
     const properties = `PROPERTIES ('backup_timestamp' = '${time}', 'replication_num' = '1')`;
@@ -120,7 +124,10 @@ describe('a repository in a bucket', () => {
 it('knows DROP SNAPSHOT from 4.2 on', async () => {
   expect(await fe.refusal('DROP SNAPSHOT whole ON bucket')).toContain('syntax error');
   expect(parseStatement('DROP SNAPSHOT `whole` ON `bucket` FORCE', '4.2.0')).toEqual({
-    ...{ kind: 'dropSnapshot', repository: 'bucket', name: 'whole', force: true },
+    kind: 'dropSnapshot',
+    repository: 'bucket',
+    name: 'whole',
+    force: true,
   });
 });
 

@@ -63,8 +63,15 @@ describe('the Action', () => {
 
 /** Complete, or this does not compile. */
 const outcomes: Readonly<Record<RunOutcome, true>> = {
-  ...{ superseded: true, locked: true, converged: true, unchanged: true, changed: true, differs: true },
-  ...{ draining: true, refused: true, failed: true },
+  superseded: true,
+  locked: true,
+  converged: true,
+  unchanged: true,
+  changed: true,
+  differs: true,
+  draining: true,
+  refused: true,
+  failed: true,
 };
 
 it('action.yml names every outcome that the output may have', () => {

@@ -46,7 +46,9 @@ it('`trust` does not say that all machines have a key while cluster.yaml has one
   const file = join(project.folder, 'cluster.yaml');
   writeFileSync(file, readFileSync(file, 'utf8').replace('127.0.0.243', '127.0.0.243, 127.0.0.244'));
   const { status, stderr } = spawnSync(process.execPath, [...program(), 'trust'], {
-    ...{ cwd: project.folder, encoding: 'utf8', env: { PATH: process.env['PATH'], HOME: home } },
+    cwd: project.folder,
+    encoding: 'utf8',
+    env: { PATH: process.env['PATH'], HOME: home },
   });
   expect([status, stderr]).toEqual([1, expect.stringMatching(/^E_STALE_GENERATED [\s\S]*npm run compile/)]);
 });

@@ -458,7 +458,9 @@ hosts: [{ address: 127.0.0.241, ssh: { port: 1 } }]
       );
       const packed = `starrocks-ha-${VERSION}.tgz`;
       expect(repository.said().slice(-6)).toEqual([
-        ...['npm ci', 'npm run lint', 'npm test'],
+        'npm ci',
+        'npm run lint',
+        'npm test',
         ...['SHA256SUMS', packed, 'starrocks-ha.cjs'].map(file => `attest release/${file}`),
       ]);
       expect(api.release).toMatchObject({ tag_name: `v${VERSION}`, name: VERSION, draft: false });

@@ -20,15 +20,24 @@ import { undone } from './undone.ts';
  */
 const DELIBERATE: ReadonlySet<string> = new Set([
   // Releases that the documentation does not allow after each other, and changes that would mix two releases.
-  ...['E_VERSION_PATH', 'E_VERSION_MIXED', 'E_VERSION_AWAY', 'E_VERSION_AND_MORE'],
+  'E_VERSION_PATH',
+  'E_VERSION_MIXED',
+  'E_VERSION_AWAY',
+  'E_VERSION_AND_MORE',
   // Only a person knows that data may be unavailable, is lost for good, or is elsewhere on purpose.
-  ...['E_OUTAGE', 'E_STORAGE_LOST', 'E_DISK_LOST', 'E_MAJORITY_LOST', 'E_DATA_MOVED'],
+  'E_OUTAGE',
+  'E_STORAGE_LOST',
+  'E_DISK_LOST',
+  'E_MAJORITY_LOST',
+  'E_DATA_MOVED',
   // Somebody has to mount a disk.
   'E_NOT_MOUNTED',
   // Only a person knows which machine had which address.
-  ...['E_ADDRESS_ALIVE', 'E_ADDRESS_MOVED'],
+  'E_ADDRESS_ALIVE',
+  'E_ADDRESS_MOVED',
   // A row with an old port is another node.
-  ...['E_FE_PORT_MOVED', 'E_BE_PORT_MOVED'],
+  'E_FE_PORT_MOVED',
+  'E_BE_PORT_MOVED',
   // Only a person can make another FE lead, in most releases.
   'E_LEADER',
   // An FE runs on a machine that nobody can reach.

@@ -27,8 +27,12 @@ const slices = Array.from({ length: Math.ceil(wanted / SLICE) }, (_, at) => ({
 const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-worlds-'));
 const program = join(folder, 'worker.mjs');
 await build({
-  ...{ entryPoints: [join(import.meta.dirname, 'worker.ts')], outfile: program },
-  ...{ bundle: true, platform: 'node', format: 'esm', logLevel: 'error' },
+  entryPoints: [join(import.meta.dirname, 'worker.ts')],
+  outfile: program,
+  bundle: true,
+  platform: 'node',
+  format: 'esm',
+  logLevel: 'error',
 });
 
 const began = performance.now();

@@ -116,8 +116,13 @@ function nearest(open: Place[]): Place | undefined {
 }
 
 const asStep = ({ host, operations }: Move) => ({
-  ...{ action: 'restart' as const, host, service: null, reason: '' },
-  ...{ operations, gates: [], outage: null },
+  action: 'restart' as const,
+  host,
+  service: null,
+  reason: '',
+  operations,
+  gates: [],
+  outage: null,
 });
 
 function moves(desired: ClusterJson, world: World): Move[] {

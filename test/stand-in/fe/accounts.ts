@@ -112,7 +112,10 @@ export const ACCOUNT_RULES: readonly CatalogRule[] = [
         table(
           'UserIdentity Password AuthPlugin UserForAuthPlugin',
           Object.entries(state.users).map(([name, { password_hash }]) => [
-            ...[identityOf(state, name), password_hash === '' ? 'No' : 'Yes', 'MYSQL_NATIVE_PASSWORD', 'NULL'],
+            identityOf(state, name),
+            password_hash === '' ? 'No' : 'Yes',
+            'MYSQL_NATIVE_PASSWORD',
+            'NULL',
           ]),
         ),
       ),

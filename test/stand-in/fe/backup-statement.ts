@@ -56,7 +56,9 @@ const grammar: readonly (readonly [
   [
     `CREATE REPOSITORY (${id}) WITH BROKER ON LOCATION (${text})(?: PROPERTIES ?(\\(.*\\)))?`,
     ([repository = '', location = '', properties = '']) => ({
-      ...{ kind: 'createRepository', repository: bare(repository), location: bare(location) },
+      kind: 'createRepository',
+      repository: bare(repository),
+      location: bare(location),
       params: pairs(properties),
     }),
   ],
@@ -65,7 +67,10 @@ const grammar: readonly (readonly [
   [
     `BACKUP SNAPSHOT (${id})\\.(${id}) TO (${id})(?: ON ?\\( ?(${id}(?: ?, ?${id})*) ?\\))?(?: PROPERTIES ?(\\(.*\\)))?`,
     ([database = '', name = '', repository = '', tables, properties = '']) => ({
-      ...{ kind: 'backup', database: bare(database), name: bare(name), repository: bare(repository) },
+      kind: 'backup',
+      database: bare(database),
+      name: bare(name),
+      repository: bare(repository),
       tables: tables?.match(new RegExp(id, 'g'))?.map(bare) ?? null,
       timeout: timeoutIn(properties),
     }),
@@ -88,8 +93,13 @@ const grammar: readonly (readonly [
     ([database = '', name = '', repository = '', tables, properties = '']) => {
       const { backup_timestamp: timestamp = '', replication_num: replicas = '3' } = pairs(properties);
       return {
-        ...{ kind: 'restore', database: bare(database), name: bare(name), repository: bare(repository) },
-        ...{ tables: tables === undefined ? null : renamed(tables), timestamp, replicas: Number(replicas) },
+        kind: 'restore',
+        database: bare(database),
+        name: bare(name),
+        repository: bare(repository),
+        tables: tables === undefined ? null : renamed(tables),
+        timestamp,
+        replicas: Number(replicas),
         timeout: timeoutIn(properties),
       };
     },
@@ -102,7 +112,10 @@ const grammar: readonly (readonly [
   [
     `DROP SNAPSHOT (${id}) ON (${id})( FORCE)?`,
     ([name = '', repository = '', force]) => ({
-      ...{ kind: 'dropSnapshot', repository: bare(repository), name: bare(name), force: force !== undefined },
+      kind: 'dropSnapshot',
+      repository: bare(repository),
+      name: bare(name),
+      force: force !== undefined,
     }),
     '4.2.0',
   ],

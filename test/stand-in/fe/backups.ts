@@ -16,7 +16,13 @@ import type { WrittenTable } from './written-tables.ts';
 
 /** The leader moves a job by one of them in each round. */
 const STATES = [
-  ...['PENDING', 'SNAPSHOTING', 'UPLOAD_SNAPSHOT', 'UPLOADING', 'SAVE_META', 'UPLOAD_INFO', 'FINISHED'],
+  'PENDING',
+  'SNAPSHOTING',
+  'UPLOAD_SNAPSHOT',
+  'UPLOADING',
+  'SAVE_META',
+  'UPLOAD_INFO',
+  'FINISHED',
 ] as const;
 
 /** A table at the moment of a snapshot. */
@@ -94,8 +100,20 @@ export function alterBackups(
   if (backups.some(one => one.repository === repository && one.name === name))
     throw new SqlError(`Snapshot with name '${name}' already exist in repository`);
   const backup: Backup = {
-    ...{ id: state.next_id, name, database, repository, tables, state: 'PENDING', created: now(), finished: null },
-    ...{ status: '[OK]', task_error: '', info_on: null, counts_at: null, kept: [], timeout },
+    id: state.next_id,
+    name,
+    database,
+    repository,
+    tables,
+    state: 'PENDING',
+    created: now(),
+    finished: null,
+    status: '[OK]',
+    task_error: '',
+    info_on: null,
+    counts_at: null,
+    kept: [],
+    timeout,
     views: statement.tables === null ? viewsOf(state, database) : [],
   };
   return { ...state, next_id: state.next_id + 1, backups: [...backups, backup] };
@@ -125,7 +143,10 @@ export async function upload(fe: FrontendProcess, state: ClusterState, leader: s
 }
 
 const snapshotOf = ({ config }: FrontendProcess, { name, database, created, kept, views }: Backup): Snapshot => ({
-  ...{ name, database, timestamp: stampOf(created), meta: JSON.stringify({ tables: kept, views } satisfies Meta) },
+  name,
+  database,
+  timestamp: stampOf(created),
+  meta: JSON.stringify({ tables: kept, views } satisfies Meta),
   tables: kept.map(({ table: { rows }, ...one }) => ({ ...one, data: rows.length > 0 ? JSON.stringify(rows) : null })),
   encoding: /-Dfile\.encoding=UTF-8/.test(config.javaOptions) ? 'UTF-8' : 'ASCII',
 });
@@ -165,7 +186,8 @@ function withSnapshot(state: ClusterState, backup: Backup): Backup {
   if (gone !== undefined)
     return { ...backup, state: 'CANCELLED', finished: now(), status: `[NOT_FOUND, msg: table ${gone} does not exist]` };
   const kept = tables.map(name => ({
-    ...{ name, partition: partitionOf(state, { database, table: name }) },
+    name,
+    partition: partitionOf(state, { database, table: name }),
     table: state.databases?.[database]?.[name] ?? { backends: [], rows: [] },
   }));
   return { ...backup, kept };
@@ -195,10 +217,18 @@ export function backupRows(state: ClusterState, by: Viewer, database: string | n
     ],
     rows: last.every(maySee)
       ? last.map(one => [
-          ...[one.state === 'PENDING' ? '-1' : String(one.id), one.name, one.database, one.state],
-          ...[one.tables.map(table => `[${one.database}.${table} AS ${table}]`).join(', '), time(one.created)],
-          ...['NULL', 'NULL', time(one.finished), ...taskColumns(one, /^(SNAPSHOTING|UPLOADING)$/.test(one.state))],
-          ...[one.status, String(one.timeout)],
+          one.state === 'PENDING' ? '-1' : String(one.id),
+          one.name,
+          one.database,
+          one.state,
+          one.tables.map(table => `[${one.database}.${table} AS ${table}]`).join(', '),
+          time(one.created),
+          'NULL',
+          'NULL',
+          time(one.finished),
+          ...taskColumns(one, /^(SNAPSHOTING|UPLOADING)$/.test(one.state)),
+          one.status,
+          String(one.timeout),
         ])
       : [],
   };
@@ -245,7 +275,9 @@ export function taskRows({ backups = [], restores = [] }: ClusterState): Table {
   const jobs = [...backups, ...restores];
   const tasks = { MAKE_SNAPSHOT: 'SNAPSHOTING', UPLOAD: 'UPLOADING', DOWNLOAD: 'DOWNLOADING', MOVE: 'COMMITTING' };
   const row = (type: string, states: readonly string[]) => [
-    ...[type, '0', String(jobs.filter(({ state }) => states.includes(state)).length)],
+    type,
+    '0',
+    String(jobs.filter(({ state }) => states.includes(state)).length),
   ];
   return {
     columns: ['TaskType', 'FailedNum', 'TotalNum'],

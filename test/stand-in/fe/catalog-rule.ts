@@ -26,11 +26,15 @@ export type CatalogRule = readonly [
 ];
 
 export const asks = (need: Need, answer: (state: ClusterState, by: Sender) => Table): CatalogStatement => ({
-  ...{ kind: 'askCatalog', need, answer },
+  kind: 'askCatalog',
+  need,
+  answer,
 });
 
 export const changes = (need: Need, change: (state: ClusterState, by: Sender) => ClusterState): CatalogStatement => ({
-  ...{ kind: 'changeCatalog', need, change },
+  kind: 'changeCatalog',
+  need,
+  change,
 });
 
 export const TEXT = `(?:"(?:[^"\\\\]|\\\\.)*"|'(?:[^'\\\\]|\\\\.)*')`;

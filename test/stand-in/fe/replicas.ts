@@ -174,8 +174,28 @@ const partitionRows = ({ table, replicas }: Defined): Table => ({
   ],
   rows: [
     [
-      ...[String(PARTITION), table, '2', '2026-12-18 03:56:50', '0', 'NORMAL', '', '', 'id', '3', String(replicas)],
-      ...['HDD', '9999-12-31 23:59:59', 'NULL', '0B', '0B', 'false', '0', '2', '1', 'TXN_NORMAL', 'true'],
+      String(PARTITION),
+      table,
+      '2',
+      '2026-12-18 03:56:50',
+      '0',
+      'NORMAL',
+      '',
+      '',
+      'id',
+      '3',
+      String(replicas),
+      'HDD',
+      '9999-12-31 23:59:59',
+      'NULL',
+      '0B',
+      '0B',
+      'false',
+      '0',
+      '2',
+      '1',
+      'TXN_NORMAL',
+      'true',
     ],
   ],
 });
@@ -251,7 +271,9 @@ function mainTablets({ backends }: ClusterState): readonly Replica[] {
     .filter(be => be.kind === 'backend')
     .flatMap(({ id, alive, tablets }) =>
       Array.from({ length: tablets }, () => ({
-        ...{ tablet: 20_000 + (next++ % total), be: id, status: alive ? 'OK' : 'DEAD' },
+        tablet: 20_000 + (next++ % total),
+        be: id,
+        status: alive ? 'OK' : 'DEAD',
       })),
     );
 }
@@ -271,11 +293,26 @@ const writtenTablets = (
     }));
 
 const replicaRow = ({ tablet, be, status }: Replica): readonly string[] => [
-  ...[String(tablet), String(tablet + be), String(be), '2', '-1', '2', '2', '1', '1', 'false', 'false', 'NORMAL'],
+  String(tablet),
+  String(tablet + be),
+  String(be),
+  '2',
+  '-1',
+  '2',
+  '2',
+  '1',
+  '1',
+  'false',
+  'false',
+  'NORMAL',
   status,
 ];
 
 /** StarRocks forgets two of its values, so the status stands below IsSetBadForce. */
 const missingRow = (tablet: number): readonly string[] => [
-  ...[String(tablet), ...Array.from({ length: 7 }, () => '-1'), 'NULL', 'NULL', 'MISSING'],
+  String(tablet),
+  ...Array.from({ length: 7 }, () => '-1'),
+  'NULL',
+  'NULL',
+  'MISSING',
 ];

@@ -67,6 +67,12 @@ export function alterRepositories(
 export const repositoryRows = ({ repositories = [] }: ClusterState, time: (ms: number) => string): Table => ({
   columns: ['RepoId', 'RepoName', 'CreateTime', 'IsReadOnly', 'Location', 'Broker', 'ErrMsg'],
   rows: repositories.map(({ id, name, created, location }) => [
-    ...[String(id), name, time(created), 'false', location, '', 'NULL'],
+    String(id),
+    name,
+    time(created),
+    'false',
+    location,
+    '',
+    'NULL',
   ]),
 });

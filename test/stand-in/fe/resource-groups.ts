@@ -21,9 +21,18 @@ const BUILT_IN: Readonly<Record<string, ResourceGroup>> = {
 
 /** The columns between `id` and `classifiers`, with what they show if nobody has set them. */
 const UNSET = {
-  ...{ cpu_weight: '0', cpu_weight_percent: 'null', exclusive_cpu_cores: '0', exclusive_cpu_percent: 'null' },
-  ...{ mem_limit: '', max_cpu_cores: 'null', big_query_cpu_second_limit: '0', big_query_scan_rows_limit: '0' },
-  ...{ big_query_mem_limit: '0', concurrency_limit: 'null', spill_mem_limit_threshold: '100%', type: 'NORMAL' },
+  cpu_weight: '0',
+  cpu_weight_percent: 'null',
+  exclusive_cpu_cores: '0',
+  exclusive_cpu_percent: 'null',
+  mem_limit: '',
+  max_cpu_cores: 'null',
+  big_query_cpu_second_limit: '0',
+  big_query_scan_rows_limit: '0',
+  big_query_mem_limit: '0',
+  concurrency_limit: 'null',
+  spill_mem_limit_threshold: '100%',
+  type: 'NORMAL',
 };
 const ONLY_VERBOSE = ['cpu_weight', 'exclusive_cpu_cores', 'max_cpu_cores', 'type', 'mem_pool'];
 
@@ -36,8 +45,13 @@ function groupRows(state: ClusterState, hidden: readonly string[]): Table {
     (classifiers.length === 0 ? ['id=0, weight=0.0'] : classifiers.map(rules => `id=1, weight=1.0, ${rules}`)).map(
       text =>
         Object.entries({
-          ...{ name, id: String(at + 2), ...UNSET, ...properties },
-          ...{ classifiers: `(${text})`, mem_pool: 'default_mem_pool', warehouses: '' },
+          name,
+          id: String(at + 2),
+          ...UNSET,
+          ...properties,
+          classifiers: `(${text})`,
+          mem_pool: 'default_mem_pool',
+          warehouses: '',
         }).filter(([column]) => !hidden.includes(column)),
     ),
   );

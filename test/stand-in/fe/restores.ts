@@ -103,15 +103,23 @@ export function alterRestores(
     throw new SqlError('Can only run one backup or restore job of a database at same time');
   const { kind: _, ...job } = statement;
   const restore: Restore = {
-    ...{ ...job, id: state.next_id, state: 'PENDING', created: now(), finished: null },
-    ...{ status: '[OK]', task_error: '', made: [] },
+    ...job,
+    id: state.next_id,
+    state: 'PENDING',
+    created: now(),
+    finished: null,
+    status: '[OK]',
+    task_error: '',
+    made: [],
   };
   const databases = { [database]: {}, ...state.databases };
   return { ...state, databases, next_id: state.next_id + 1, restores: [...restores, restore] };
 }
 
 const cancelled = (restore: Restore, why: string): Restore => ({
-  ...{ ...restore, state: 'CANCELLED', finished: now() },
+  ...restore,
+  state: 'CANCELLED',
+  finished: now(),
   status: `[COMMON_ERROR, msg: ${why}]`,
 });
 
@@ -199,11 +207,22 @@ export function restoreRows(
     rows: last.map(one => {
       const state = isLeader ? one.state : (ON_OTHERS[one.state] ?? one.state);
       return [
-        ...[state === 'PENDING' ? '-1' : String(one.id), one.name, one.timestamp, one.database, state, 'false'],
-        ...[String(one.replicas), one.tables?.map(({ from }) => from).join(', ') ?? one.made.join(', ')],
-        ...[time(one.created), 'NULL', 'NULL', 'NULL', time(one.finished)],
+        state === 'PENDING' ? '-1' : String(one.id),
+        one.name,
+        one.timestamp,
+        one.database,
+        state,
+        'false',
+        String(one.replicas),
+        one.tables?.map(({ from }) => from).join(', ') ?? one.made.join(', '),
+        time(one.created),
+        'NULL',
+        'NULL',
+        'NULL',
+        time(one.finished),
         ...(isLeader ? taskColumns(one, state in ON_OTHERS) : ['', '', '']),
-        ...[one.status, String(one.timeout)],
+        one.status,
+        String(one.timeout),
       ];
     }),
   };

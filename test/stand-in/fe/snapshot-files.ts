@@ -58,7 +58,12 @@ export const tabletFiles = ({ tables }: Pick<Snapshot, 'tables'>): Files =>
 /** Returns the two files that the leader uploads last. */
 export function infoFiles({ name, database, timestamp, tables, meta, encoding }: Snapshot): Files {
   const info = JSON.stringify({
-    ...{ database, name, id: DATABASE, meta_version: 92, starrocks_meta_version: 4, backup_result: 'succeed' },
+    database,
+    name,
+    id: DATABASE,
+    meta_version: 92,
+    starrocks_meta_version: 4,
+    backup_result: 'succeed',
     backup_objects: Object.fromEntries(tables.map(table => [table.name, described(table)])),
   });
   return withChecksums([

@@ -250,14 +250,20 @@ const grammar: readonly Rule[] = [
   [
     'ALTER TABLE `?(\\w+)`?\\.`?(\\w+)`? (RENAME|SWAP WITH) `?(\\w+)`?',
     ([database = '', table = '', how = '', other = '']) => ({
-      ...{ kind: /^rename$/i.test(how) ? 'renameTable' : 'swapTables', database, table, other },
+      kind: /^rename$/i.test(how) ? 'renameTable' : 'swapTables',
+      database,
+      table,
+      other,
     }),
   ],
   [`SHOW DATABASES LIKE ${str}`, ([name = '']) => ({ kind: 'databaseNames', name })],
   [
     `CREATE TABLE (?:IF NOT EXISTS )?${TABLE} \\(.+?(?: PROPERTIES ?(\\(.+))?`,
     ([database, table, list]) => ({
-      ...{ kind: 'createTable', database: plain(database), table: plain(table), properties: propertiesIn(list) },
+      kind: 'createTable',
+      database: plain(database),
+      table: plain(table),
+      properties: propertiesIn(list),
     }),
   ],
   [

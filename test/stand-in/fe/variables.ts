@@ -5,8 +5,12 @@ import { analyzing, SqlError } from './sql-error.ts';
 
 /** Some of the 385 global variables, with their values in a new cluster. They change nothing that the stand-in does. */
 const NEW: Readonly<Record<string, string>> = {
-  ...{ activate_all_roles_on_login: 'false', enable_adaptive_sink_dop: 'true', enable_profile: 'false' },
-  ...{ query_timeout: '300', sql_mode: 'ONLY_FULL_GROUP_BY', time_zone: 'Etc/UTC' },
+  activate_all_roles_on_login: 'false',
+  enable_adaptive_sink_dop: 'true',
+  enable_profile: 'false',
+  query_timeout: '300',
+  sql_mode: 'ONLY_FULL_GROUP_BY',
+  time_zone: 'Etc/UTC',
 };
 
 /** Where Default_value says something else. */

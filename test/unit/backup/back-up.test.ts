@@ -29,7 +29,8 @@ describe('a backup', () => {
     ]);
     const [manifest] = await manifests();
     expect(manifest).toMatchObject({
-      ...{ cluster: desired.cluster, missing: [] },
+      cluster: desired.cluster,
+      missing: [],
       databases: {
         sales: { tables: ['orders', 'items'], timestamp: '2026-12-24-01-00-00-123' },
         hr: { tables: ['people'] },
@@ -136,8 +137,13 @@ describe('the counts of rows', () => {
     return JSON.parse(text).sales;
   };
   const partition = (name: string, IS_TEMP: string) => ({
-    ...{ TABLE_NAME: 'orders', PARTITION_NAME: name, PARTITION_ID: '99', VISIBLE_VERSION: '2', DATA_SIZE: '0' },
-    ...{ REPLICATION_NUM: '3', IS_TEMP },
+    TABLE_NAME: 'orders',
+    PARTITION_NAME: name,
+    PARTITION_ID: '99',
+    VISIBLE_VERSION: '2',
+    DATA_SIZE: '0',
+    REPLICATION_NUM: '3',
+    IS_TEMP,
   });
 
   it('are of the moment of the snapshot: without a partition or a load that came seconds later', async () => {

@@ -22,7 +22,8 @@ beforeEach(() => {
 });
 
 const machine: MachineRoute = {
-  ...{ address: '10.0.0.1', clock_skew_ms: 0 },
+  address: '10.0.0.1',
+  clock_skew_ms: 0,
   forward: (_, port) => (isAway() ? Promise.reject(new Error('connection refused')) : dial(port)),
 };
 

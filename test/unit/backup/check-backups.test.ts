@@ -81,7 +81,9 @@ describe('the nightly check', () => {
 describe('a new backup', () => {
   it('knows the id of its cluster, and every object', async () => {
     expect(await backUp()).toMatchObject({
-      ...{ format: 2, cluster_id: play.id, databases: { sales: { files: { objects: 7, gaps: [] } } } },
+      format: 2,
+      cluster_id: play.id,
+      databases: { sales: { files: { objects: 7, gaps: [] } } },
       objects: expect.arrayContaining([{ name: 'rows.json', size: expect.any(Number), etag: expect.any(String) }]),
     });
   });
@@ -152,7 +154,8 @@ describe('before a restore', () => {
   it('the copy stands in for a lost manifest, and the run says so', async () => {
     s3.lose(inFolder(await backUp(), String.raw`manifest\.json`));
     expect(await restored({ what: 'hr.people' })).toMatchObject({
-      ...{ outcome: 'differs', problems: [] },
+      outcome: 'differs',
+      problems: [],
       dangers: expect.arrayContaining([expect.stringContaining('is damaged: manifest.json is missing')]),
     });
   });
@@ -161,7 +164,8 @@ describe('before a restore', () => {
     await run({ databases: ['hr'] });
     starrocks.databases = {};
     expect(await restored({ what: 'all' })).toMatchObject({
-      ...{ outcome: 'differs', problems: [] },
+      outcome: 'differs',
+      problems: [],
       dangers: expect.arrayContaining([expect.stringMatching(/was made of hr only\.$/)]),
     });
   });

@@ -79,7 +79,8 @@ export function clusterWithBucket(): void {
     const port = Number(new URL(s3.endpoint).port);
     const asks = ['10.0.0.1', '10.0.0.2', '10.0.0.3'].map(
       (address): MachineRoute => ({
-        ...{ address, clock_skew_ms: 0 },
+        address,
+        clock_skew_ms: 0,
         forward: host => dial(host === address ? fe.port : port),
       }),
     );
@@ -120,7 +121,9 @@ export function optionsOf(signal: AbortSignal, dryRun: boolean, onProgress: OnPr
     location: `s3://starrocks/${play.folder}`,
     properties: { 'aws.s3.endpoint': s3.endpoint },
     secrets: { 'aws.s3.access_key': 'BACKUP_ID', 'aws.s3.secret_key': 'BACKUP_KEY' },
-    ...{ every: '1d', prove: '7d', keep: play.keep },
+    every: '1d',
+    prove: '7d',
+    keep: play.keep,
   } as const;
   const keys = { service_secrets: secrets, secrets: Object.values(secrets) };
   return runOptions({ ...desired, backup }, { mode: 'backup', dryRun, onProgress, signal, ...keys });

@@ -53,7 +53,9 @@ describe('what a real StarRocks shows becomes statements that it takes', () => {
     const all = await readAccounts(real());
     const own = (name: string): boolean => /^(root|dep|public)$/.test(name);
     const present = {
-      ...{ ...all, users: all.users.filter(({ name }) => own(name)), roles: all.roles.filter(({ name }) => own(name)) },
+      ...all,
+      users: all.users.filter(({ name }) => own(name)),
+      roles: all.roles.filter(({ name }) => own(name)),
       grants: all.grants.filter(({ to }) => own('role' in to ? to.role : to.user.name)),
     };
     const statements = statementsOf([...accountChanges(all, present), ...grantChanges(all, present)]);
@@ -106,7 +108,9 @@ describe('what a real StarRocks shows becomes statements that it takes', () => {
 
 it('keeps the global values of variables that were set, and not those of its own session', async () => {
   expect(await changedVariables(real(), await readVariables(real()))).toEqual({
-    ...{ enable_profile: 'true', query_timeout: '778', time_zone: 'Europe/Berlin' },
+    enable_profile: 'true',
+    query_timeout: '778',
+    time_zone: 'Europe/Berlin',
     sql_mode: 'ONLY_FULL_GROUP_BY,PIPES_AS_CONCAT',
   });
 });

@@ -4,8 +4,13 @@ import { surplusBackups } from '#deploy/starrocks/backup/surplus.ts';
 import { bucketFor, clusterWithBucket, desired, manifests, own, play, run, starrocks } from './cluster-with-bucket.ts';
 
 const backup = (day: number, more: Partial<Backup> = {}): Backup => ({
-  ...{ format: 1, name: `202601${String(day).padStart(2, '0')}T000000Z`, cluster: desired.cluster, release: '4.1.8' },
-  ...{ repository: repositoryName(desired.cluster), missing: [], proven: false },
+  format: 1,
+  name: `202601${String(day).padStart(2, '0')}T000000Z`,
+  cluster: desired.cluster,
+  release: '4.1.8',
+  repository: repositoryName(desired.cluster),
+  missing: [],
+  proven: false,
   databases: { sales: { snapshot: `sales_${day}`, timestamp: '1', as_of: '', tables: ['orders'] } },
   ...more,
 });

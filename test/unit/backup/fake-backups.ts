@@ -105,7 +105,8 @@ export class FakeBackups {
     if (!sql.startsWith('SELECT 0 AS part')) return undefined;
     return [...sql.matchAll(/SELECT (\d+) .*? FROM `(\w+)`\.`(\w+)`/g)].map(
       ([, part = '', database = '', table = '']) => ({
-        ...{ part, found: `${this.lost.has(`${database}.${table}`) ? 0 : this.databases[database]?.[table]}` },
+        part,
+        found: `${this.lost.has(`${database}.${table}`) ? 0 : this.databases[database]?.[table]}`,
       }),
     );
   }
@@ -226,7 +227,11 @@ export class FakeBackups {
 }
 
 const partitionRow = ({ name, partition, data }: SnapshotTable): SqlRow => ({
-  ...{ TABLE_NAME: name, PARTITION_NAME: partition.name, PARTITION_ID: `${partition.id}` },
-  ...{ VISIBLE_VERSION: `${partition.version}`, DATA_SIZE: `${3 * (data?.length ?? 0)}` },
-  ...{ REPLICATION_NUM: '3', IS_TEMP: '0' },
+  TABLE_NAME: name,
+  PARTITION_NAME: partition.name,
+  PARTITION_ID: `${partition.id}`,
+  VISIBLE_VERSION: `${partition.version}`,
+  DATA_SIZE: `${3 * (data?.length ?? 0)}`,
+  REPLICATION_NUM: '3',
+  IS_TEMP: '0',
 });

@@ -33,7 +33,8 @@ it('without the keys, a person is told, and the drift issue does not take silenc
   const why = 'This run does not have the keys of the bucket in BACKUP_ID and BACKUP_KEY.';
   expect(await look('status', without)).toMatchObject({
     advice: [`The age of the last backup is not known. ${why}`],
-    ...{ findings: [], report: { outcome: 'converged' } },
+    findings: [],
+    report: { outcome: 'converged' },
   });
   expect(await look('drift', without)).toMatchObject({
     advice: [],

@@ -99,7 +99,9 @@ describe('the backups of another cluster', () => {
     const { cluster } = options().desired;
     expect(parseOtherClusterBackups('20261224T010000Z', cluster, {})).toBeNull();
     expect(parseOtherClusterBackups('s3://backups/a/b/shop/20261224T010000Z/', cluster, keys())).toMatchObject({
-      ...{ location: 's3://backups/a/b', cluster: 'shop', name: '20261224T010000Z' },
+      location: 's3://backups/a/b',
+      cluster: 'shop',
+      name: '20261224T010000Z',
       properties: { 'aws.s3.endpoint': s3.endpoint },
     });
     expect(parseOtherClusterBackups('s3://backups/shop', cluster, keys())).toMatchObject({

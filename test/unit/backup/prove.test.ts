@@ -34,7 +34,8 @@ describe('a backup proves itself', () => {
     const report = await run();
     expect([report.outcome, report.problems, report.dangers]).toEqual(['changed', [], []]);
     expect(report.steps.at(-1)).toMatchObject({
-      ...{ title: 'prove the backup', outcome: 'done' },
+      title: 'prove the backup',
+      outcome: 'done',
       reason: expect.stringMatching(/^(sales\.orders|hr\.people) came back with all [37] rows, and their values$/),
     });
     expect([proofs(), notes()]).toEqual([[], []]);
@@ -141,7 +142,11 @@ describe('what a proof brings back', () => {
 describe('the part that comes back', () => {
   const GB = 2 ** 30;
   const sample = (table: string, gigabytes: number, more: Partial<SamplePartition> = {}): SamplePartition => ({
-    ...{ database: 'sales', table, partition: null, bytes: gigabytes * GB, unchanged: true },
+    database: 'sales',
+    table,
+    partition: null,
+    bytes: gigabytes * GB,
+    unchanged: true,
     ...more,
   });
   const names = (all: readonly SamplePartition[], seed = 'a', free = 1000 * GB) =>

@@ -21,7 +21,10 @@ beforeEach(() => {
     'CREATE DATABASE IF NOT EXISTS reports',
     'CREATE MATERIALIZED VIEW sales.by_day REFRESH ASYNC AS SELECT * FROM sales.orders',
     'CREATE VIEW reports.top AS SELECT * FROM sales.by_day',
-    ...['CREATE ROLE analyst', 'CREATE USER ann', 'GRANT analyst, db_admin TO ann', 'SET DEFAULT ROLE analyst TO ann'],
+    'CREATE ROLE analyst',
+    'CREATE USER ann',
+    'GRANT analyst, db_admin TO ann',
+    'SET DEFAULT ROLE analyst TO ann',
     "ALTER USER ann SET PROPERTIES ('max_user_connections' = '7')",
     "CREATE RESOURCE GROUP bi TO (role = 'analyst'), (db = 'sales') WITH ('cpu_weight' = '1', 'mem_limit' = '30%')",
     ...['MATERIALIZED VIEW sales.by_day', 'VIEW reports.top', 'ALL TABLES IN DATABASE hr'].map(
@@ -38,7 +41,8 @@ const everything = () => ({
   login: catalog.sql('EXECUTE AS ann WITH NO REVERT', 'SELECT CURRENT_USER() AS who, CURRENT_ROLE() AS roles'),
   shown: [
     ...['sales.orders', 'sales.items', 'sales.by_day', 'reports.top'].map(name => `SHOW CREATE TABLE ${name}`),
-    ...["SHOW PROPERTY FOR 'ann'", 'SHOW GLOBAL VARIABLES'],
+    "SHOW PROPERTY FOR 'ann'",
+    'SHOW GLOBAL VARIABLES',
   ].map(statement => catalog.sql(statement)),
   groups: catalog.sql('SHOW VERBOSE RESOURCE GROUPS ALL').filter(row => !row['classifiers']?.includes('unknown')),
 });

@@ -12,7 +12,12 @@ let rows: SqlRow[];
 let told: string[];
 
 const row = (State: string, more: SqlRow = {}): SqlRow => ({
-  ...{ JobId: '11303', Label: 'sales_1', State, UnfinishedTasks: '', TaskErrMsg: '', Status: '[OK]' },
+  JobId: '11303',
+  Label: 'sales_1',
+  State,
+  UnfinishedTasks: '',
+  TaskErrMsg: '',
+  Status: '[OK]',
   ...more,
 });
 const failing = (text: string): SqlRow =>

@@ -10,7 +10,12 @@ import {
 
 const copied = (...tables: readonly string[]) => ({ snapshot: 's', timestamp: 't', as_of: '', tables });
 const manifest: BackupManifest = {
-  ...{ format: 1, name: '20261224T010000Z', cluster: 'a', release: '4.1.8', repository: 'r', missing: [] },
+  format: 1,
+  name: '20261224T010000Z',
+  cluster: 'a',
+  release: '4.1.8',
+  repository: 'r',
+  missing: [],
   databases: { sales: copied('orders', 'a.b'), hr: copied('people') },
 };
 const planned = (what: string, present: Readonly<Record<string, readonly string[]>>, databases?: readonly string[]) => {
@@ -91,13 +96,19 @@ describe('a restored table', () => {
 
   it('is whole if each partition of the same version has as many rows', () => {
     expect(compare({ p1: 5, p2: 2, p3: 9 }, { p1: [5, 100], p2: [2, 7], p3: [9, 1] })).toEqual({
-      ...{ equal: 3, rows: 108, unknown: 0, lost: [] },
+      equal: 3,
+      rows: 108,
+      unknown: 0,
+      lost: [],
     });
   });
 
   it('has lost rows if one has fewer, and if one is missing', () => {
     expect(compare({ p1: 5, p2: 2 }, { p1: [5, 97], p2: [2, 7] })).toEqual({
-      ...{ equal: 1, rows: 7, unknown: 0, lost: ['partition p1 has 97 of 100 rows', 'partition p3 is missing'] },
+      equal: 1,
+      rows: 7,
+      unknown: 0,
+      lost: ['partition p1 has 97 of 100 rows', 'partition p3 is missing'],
     });
   });
 

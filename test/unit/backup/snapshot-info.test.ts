@@ -27,8 +27,13 @@ const sqlWith = (...rows: readonly (readonly [name: string, id: number, version:
   ({
     ask: async () =>
       rows.map(([PARTITION_NAME, id, version, DATA_SIZE]) => ({
-        ...{ TABLE_NAME: 'orders', PARTITION_NAME, PARTITION_ID: `${id}`, VISIBLE_VERSION: `${version}`, DATA_SIZE },
-        ...{ REPLICATION_NUM: '3', IS_TEMP: '0' },
+        TABLE_NAME: 'orders',
+        PARTITION_NAME,
+        PARTITION_ID: `${id}`,
+        VISIBLE_VERSION: `${version}`,
+        DATA_SIZE,
+        REPLICATION_NUM: '3',
+        IS_TEMP: '0',
       })),
   }) as unknown as ClusterSql;
 
@@ -60,7 +65,9 @@ it('a proof takes sizes from the bucket, and no partition whose size is unknown'
     [20, 7],
     [40, 1],
   ].map(([id, size]) => ({
-    ...{ name: `__ss_content/__db_1/__tbl_2/__part_${id}/__idx_3/__4/a.dat.b`, size, etag: '' },
+    name: `__ss_content/__db_1/__tbl_2/__part_${id}/__idx_3/__4/a.dat.b`,
+    size,
+    etag: '',
   }));
   const bucket = { snapshotObjects: () => [objects] } as unknown as BackupBucket;
   const orders = { truncated: [2, 9, '10'], orders: [2, 9, '20'], unknown: [2, 9, '30'], empty: [1, 0, '40'] } as const;

@@ -194,9 +194,14 @@ describe('the commands for a person who begins', () => {
       texts.flatMap(text => [...text.matchAll(/\b(?:secrets|vars)\.(\w+)/g)].map(match => match[1])),
     );
     expect([...used].sort()).toEqual([
-      ...['BACKUP_ACCESS_KEY', 'BACKUP_SECRET_KEY'],
-      ...['SSH_PASSPHRASE', 'SSH_PRIVATE_KEY', 'STARROCKS_PASSWORD', 'STARROCKS_PASSWORD_NEW'],
-      ...['STARROCKS_PULL_REQUEST_RUNNER', 'STARROCKS_RUNNER'],
+      'BACKUP_ACCESS_KEY',
+      'BACKUP_SECRET_KEY',
+      'SSH_PASSPHRASE',
+      'SSH_PRIVATE_KEY',
+      'STARROCKS_PASSWORD',
+      'STARROCKS_PASSWORD_NEW',
+      'STARROCKS_PULL_REQUEST_RUNNER',
+      'STARROCKS_RUNNER',
     ]);
     // One is there only while root's password changes, the others for clusters with `backup`.
     for (const name of ['STARROCKS_PASSWORD_NEW', 'BACKUP_ACCESS_KEY', 'BACKUP_SECRET_KEY']) used.delete(name);

@@ -2,7 +2,8 @@ import { expect, it } from 'vitest';
 import { explainNodesWithoutFe } from '#deploy/cli/commands/look.ts';
 
 const node = (kind: 'fe' | 'be', env: Record<string, string>, name: string | null) => ({
-  ...{ kind, env },
+  kind,
+  env,
   container: name === null ? null : { name },
 });
 

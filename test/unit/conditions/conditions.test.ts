@@ -31,7 +31,8 @@ function machineWith(lacks: readonly Lack[]) {
   const images = Object.fromEntries(two.hosts.flatMap(allServicesOf).map(({ image }) => [image, 'sha256:a']));
   const machine: ObservedMachine = Object.assign({}, wellMachine(), { images }, ...lacks.map(one => one.machine));
   const answer = {
-    ...{ containers: {}, logs: [] },
+    containers: {},
+    logs: [],
     machine: Object.assign({}, good, ...lacks.map(one => one.facts)),
     reach: Object.assign({}, ...lacks.map(one => one.reach)),
   };
@@ -73,7 +74,9 @@ describe('doctor and a deploy', () => {
   it.each(lacking)('judge "%s" alike: the same sentence and the same fix', (check, lack, level, seen, fix) => {
     const [one, ...more] = found([lack]);
     expect(one).toEqual({
-      ...{ host: '10.0.0.1', check, level },
+      host: '10.0.0.1',
+      check,
+      level,
       seen: expect.stringContaining(seen),
       mend: expect.stringContaining(fix),
     });
@@ -123,7 +126,9 @@ describe('a machine', () => {
     const docker = unknown('the SSH user may not use it (permission denied on its socket)');
     expect(checksOf({ sudo, swap_kib: '9' }, { ...wellMachine(), docker, visitor: true })).toEqual([
       {
-        ...{ host: '10.0.0.1', check: 'root, or sudo without a password', level: 'fail' },
+        host: '10.0.0.1',
+        check: 'root, or sudo without a password',
+        level: 'fail',
         seen: expect.stringMatching(/^root is not root on 10\.0\.0\.1\. .*the group docker is not enough/),
         mend: expect.stringMatching(mend),
       },

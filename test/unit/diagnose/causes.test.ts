@@ -807,7 +807,8 @@ describe('a machine', () => {
     const world = worldWith(FE, { machine: one => ({ ...one, containers: [], marker }) });
     expect(diagnoseCluster(desired, world, new Map())).toEqual([
       expect.objectContaining({
-        ...{ node: '10.0.0.2', code: 'D_OTHER_CLUSTER' },
+        node: '10.0.0.2',
+        code: 'D_OTHER_CLUSTER',
         seen: '10.0.0.2 belongs to the cluster billing (a/b), not to analytics.',
       }),
     ]);

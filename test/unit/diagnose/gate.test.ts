@@ -29,7 +29,13 @@ const waves = (
 ): Pick<Wave, 'steps'>[] => [
   {
     steps: steps.map(([action, host]) => ({
-      ...{ action, host, service: 'starrocks-be', reason: '', operations: [], gates: [], outage: null },
+      action,
+      host,
+      service: 'starrocks-be',
+      reason: '',
+      operations: [],
+      gates: [],
+      outage: null,
     })),
   },
 ];
@@ -49,13 +55,25 @@ describe('the gate of a deploy', () => {
     const from = (address: string): string[] =>
       asked().flatMap(way => (way.startsWith(`${address} `) ? [way.slice(address.length + 1)] : []));
     expect(from('10.0.0.1').toSorted()).toEqual([
-      ...['10.0.0.2:8030', '10.0.0.2:8060', '10.0.0.2:9010', '10.0.0.2:9020', '10.0.0.2:9030', '10.0.0.2:9050'],
-      ...['10.0.0.2:9060', '10.0.0.3:8060', '10.0.0.3:9050', '10.0.0.3:9060'],
+      '10.0.0.2:8030',
+      '10.0.0.2:8060',
+      '10.0.0.2:9010',
+      '10.0.0.2:9020',
+      '10.0.0.2:9030',
+      '10.0.0.2:9050',
+      '10.0.0.2:9060',
+      '10.0.0.3:8060',
+      '10.0.0.3:9050',
+      '10.0.0.3:9060',
     ]);
     // It has a BE and no FE.
     expect(from('10.0.0.3').toSorted()).toEqual([
-      ...['10.0.0.1:8060', '10.0.0.1:9020', '10.0.0.1:9030'],
-      ...['10.0.0.2:8060', '10.0.0.2:9020', '10.0.0.2:9030'],
+      '10.0.0.1:8060',
+      '10.0.0.1:9020',
+      '10.0.0.1:9030',
+      '10.0.0.2:8060',
+      '10.0.0.2:9020',
+      '10.0.0.2:9030',
     ]);
   });
 

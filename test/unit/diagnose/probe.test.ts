@@ -263,7 +263,9 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
     ];
     const { machine: facts, reach } = await ask(m, asked);
     expect(facts).toEqual({
-      ...{ system: expect.anything(), zone: expect.anything(), now: expect.anything() },
+      system: expect.anything(),
+      zone: expect.anything(),
+      now: expect.anything(),
       sudo: expect.stringMatching(/^(yes|no|missing)$/),
       missing_tools: '',
       inodes_free: expect.stringMatching(/^\d+$/),

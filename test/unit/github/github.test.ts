@@ -117,7 +117,12 @@ describe('the issue of a cluster in a busy repository', () => {
   const sync = (what: string) => syncIssue(github, drift, () => ({ title: 't', body: `${drift}\n${what}` }), '');
   const foreign = (user = { login: 'bob', type: 'User' }) =>
     Array.from({ length: 3100 }, (_, at) => ({
-      ...{ number: 10_000 + at, title: 't', body: 'hello', state: 'open' as const, user, labels: [] },
+      number: 10_000 + at,
+      title: 't',
+      body: 'hello',
+      state: 'open' as const,
+      user,
+      labels: [],
     }));
 
   it('is found behind thousands of others, with a handful of questions', async () => {

@@ -15,15 +15,18 @@ const envOf = (service: string) => Object.fromEntries(parseCompiledConf(sample.t
 const env = envOf('starrocks-fe');
 
 const handMade = {
-  ...{ service: 'starrocks-fe', id: 'x', image: 'y', state: 'running' as const, started_at: '', mounts: {} },
-  ...{
-    network: 'host',
-    restart_policy: 'always',
-    env: {},
-    env_of_image: ['JAVA_HOME', 'TZ'],
-    conf: null,
-    conf_differs: [],
-  },
+  service: 'starrocks-fe',
+  id: 'x',
+  image: 'y',
+  state: 'running' as const,
+  started_at: '',
+  mounts: {},
+  network: 'host',
+  restart_policy: 'always',
+  env: {},
+  env_of_image: ['JAVA_HOME', 'TZ'],
+  conf: null,
+  conf_differs: [],
 };
 
 function differences(

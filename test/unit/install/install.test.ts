@@ -62,8 +62,10 @@ describe('an update', () => {
   const old = release('1.0.0', { 'a.yml': 'one', 'b.yml': 'one', 'c.yml': 'one', 'd.yml': 'one' }, { 'gone.md': 'x' });
   const next = release('1.1.0', { 'a.yml': 'two', 'b.yml': 'two', 'c.yml': 'two', 'd.yml': 'one', 'e.yml': 'new' });
   const there = new Map([
-    ...[['a.yml', 'one'] as const, ['b.yml', 'own words'] as const],
-    ...[['d.yml', 'own words'] as const, ['gone.md', 'x'] as const],
+    ['a.yml', 'one'] as const,
+    ['b.yml', 'own words'] as const,
+    ['d.yml', 'own words'] as const,
+    ['gone.md', 'x'] as const,
   ]);
 
   it('writes workflows that nobody has changed, and shows the lines of the others', () => {

@@ -17,9 +17,17 @@ test('three machines fit on a screen, with what the next release asks for', () =
 
 test('StarRocks without containers is not taken over, but the way is said', () => {
   const node = (kind: 'fe' | 'be', unit: string): RunningNode => ({
-    ...{ kind, unit, home: `/home/sr/${kind}`, container: null, conf: null, env: {}, meta: null },
+    kind,
+    unit,
+    home: `/home/sr/${kind}`,
+    container: null,
+    conf: null,
+    env: {},
+    meta: null,
     limits: { nofile: '655350', nproc: '65535' },
-    ...{ user: '0:0', cpuset: '', memory_nodes: '' },
+    user: '0:0',
+    cpuset: '',
+    memory_nodes: '',
   });
   const machine = (unit: string) =>
     known({ facts: {}, root: true, nodes: [node('fe', unit), node('be', '')] } satisfies MachineInventory);

@@ -51,7 +51,12 @@ export const disk = (more: Partial<StorageDisk> = {}): StorageDisk => ({
 });
 
 export const container = (more: Partial<InventoryContainer> = {}): InventoryContainer => ({
-  ...{ name: 'sr', image: 'starrocks/fe-ubuntu:4.1.8', network: 'host', mounts: {}, env: {}, extra_hosts: [] },
+  name: 'sr',
+  image: 'starrocks/fe-ubuntu:4.1.8',
+  network: 'host',
+  mounts: {},
+  env: {},
+  extra_hosts: [],
   ...more,
 });
 
@@ -70,7 +75,9 @@ export const node = (kind: 'fe' | 'be', more: Partial<RunningNode> = {}): Runnin
   conf: kind === 'fe' ? 'JAVA_OPTS="-Xmx16384m -XX:+UseG1GC"\n' : 'mem_limit = 60%\n',
   env: {},
   limits: { nofile: '655350', nproc: '65535' },
-  ...{ user: '0:0', cpuset: '', memory_nodes: '' },
+  user: '0:0',
+  cpuset: '',
+  memory_nodes: '',
   meta: kind === 'fe' ? { path: '/opt/starrocks/fe/meta', free: 5e10, total: 1e11 } : null,
   ...more,
 });

@@ -101,7 +101,9 @@ test('an FE in a container is found below the shell that started it, whatever it
       conf: 'meta_dir = ${STARROCKS_HOME}/meta\nqe_slow_log_ms = 777\n',
       env: expect.objectContaining({ TZ: 'Asia/Tokyo' }),
       limits: { nofile: expect.stringMatching(/^\d+$/), nproc: expect.any(String) },
-      ...{ user: `${process.getuid?.()}:${process.getgid?.()}`, cpuset: '', memory_nodes: '' },
+      user: `${process.getuid?.()}:${process.getgid?.()}`,
+      cpuset: '',
+      memory_nodes: '',
       meta: { path: join(folder, 'fe', 'meta'), free: expect.any(Number), total: expect.any(Number) },
     },
   ]);

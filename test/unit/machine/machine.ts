@@ -156,8 +156,11 @@ export class Machine {
       cwd: '/',
       env: {
         ...this.variables,
-        ...{ PATH: this.#path, STRAYED: this.#strayed },
-        ...{ FAKE: this.fake, SECRET: 'hunter22', TMPDIR: this.temporary },
+        PATH: this.#path,
+        STRAYED: this.#strayed,
+        FAKE: this.fake,
+        SECRET: 'hunter22',
+        TMPDIR: this.temporary,
       },
       stdio: ['pipe', 'pipe', 'pipe'],
     });
@@ -273,5 +276,7 @@ function compiledHost(deploy: string): CompiledHost {
 
 const usual = usualCluster([]);
 export const cluster: ClusterJson = {
-  ...{ ...usual, master_host: '127.0.0.77', timeouts: { ...usual.timeouts, pull: 30 } },
+  ...usual,
+  master_host: '127.0.0.77',
+  timeouts: { ...usual.timeouts, pull: 30 },
 };

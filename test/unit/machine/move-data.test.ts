@@ -53,8 +53,13 @@ class Moving {
 
   async session(): Promise<MachineSession> {
     const session = await openMachineSession(this.m.connection(), this.m.host, {
-      ...{ cluster, files: this.m.files, owner: { run: '', actor: '', commit: '' }, repository: '', secrets: [] },
-      ...{ counters: newSshCounters(), before: { docker: known({ engine: '28', compose: '2' }), images: {} } },
+      cluster,
+      files: this.m.files,
+      owner: { run: '', actor: '', commit: '' },
+      repository: '',
+      secrets: [],
+      counters: newSshCounters(),
+      before: { docker: known({ engine: '28', compose: '2' }), images: {} },
     });
     this.sessions.push(session);
     expect(await session.lock()).toMatchObject({ locked: true });

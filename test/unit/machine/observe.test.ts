@@ -147,7 +147,8 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     writeFileSync(join(wanted, 'cluster_id'), '12345-3.3.18');
     const labels = { ...ours, 'starrocks-ha.service': 'starrocks-be' };
     const mounts = [wanted, ...disks].map((Source, at) => ({
-      ...{ Type: 'bind', Source },
+      Type: 'bind',
+      Source,
       Destination: `/opt/starrocks/be/storage${at === 0 ? '' : `-${at}`}`,
     }));
     const log = { Source: m.root, Destination: '/opt/starrocks/be/log' };
@@ -200,7 +201,11 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
       name: '10.0.0.2_9010_1764',
       role: 'FOLLOWER',
       state: {
-        ...{ member: '12345', joining: true, founding: false, refused: true, peers: ['10.0.0.2', '10.0.0.3'] },
+        member: '12345',
+        joining: true,
+        founding: false,
+        refused: true,
+        peers: ['10.0.0.2', '10.0.0.3'],
         switches: Object.fromEntries(UPGRADE_SWITCHES.map(key => [key, '7'])),
         unhealthy: 4,
       },
@@ -325,11 +330,19 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     expect([before.containers, before.strangers.length]).toEqual([[], 1]);
     expect(before.by_hand).toEqual([
       {
-        ...{ service: 'starrocks-fe', id, image: 'starrocks/fe-ubuntu:3.3.18', state: 'running' },
-        ...{ started_at: '2026-01-01T00:00:00Z', network: 'host', restart_policy: 'always' },
-        ...{ mounts: { '/opt/starrocks/fe/meta': '/data/fe' }, env: { HTTP_PORT: '8030', A: 'b=c', B: '1', C: '2' } },
+        service: 'starrocks-fe',
+        id,
+        image: 'starrocks/fe-ubuntu:3.3.18',
+        state: 'running',
+        started_at: '2026-01-01T00:00:00Z',
+        network: 'host',
+        restart_policy: 'always',
+        mounts: { '/opt/starrocks/fe/meta': '/data/fe' },
+        env: { HTTP_PORT: '8030', A: 'b=c', B: '1', C: '2' },
         env_of_image: ['B'],
-        ...{ conf: 'http_port = 8030\n', conf_differs: [], data: ['/data/fe'] },
+        conf: 'http_port = 8030\n',
+        conf_differs: [],
+        data: ['/data/fe'],
       },
     ]);
     write(m, 'state/adopted', `starrocks-fe ${id} ${FE_DIGEST}\n`);

@@ -35,8 +35,13 @@ const seenBefore: CachedMachineFacts = { docker: known({ engine: '28.5.2', compo
 
 /** What a run that no test asks about brings along. */
 const nobodys = (files: Machine['files']) => ({
-  ...{ cluster, files, owner: { run: '', actor: '', commit: '' }, repository: '', secrets: [] },
-  ...{ counters: newSshCounters(), before: seenBefore },
+  cluster,
+  files,
+  owner: { run: '', actor: '', commit: '' },
+  repository: '',
+  secrets: [],
+  counters: newSshCounters(),
+  before: seenBefore,
 });
 
 const hostile = `it's "$(touch pwned)" \`id\` -n é 漢 \\ * 
@@ -586,7 +591,9 @@ describeOnMachines(shells, 'a session in', shell => {
   describe('forgetting lost disks', () => {
     const second = (m: Machine) => join(m.deploy, 'data/be/second');
     const forget = (...folders: string[]): OnHost => ({
-      ...{ kind: 'forgetDisks', host: at, service: 'starrocks-be' },
+      kind: 'forgetDisks',
+      host: at,
+      service: 'starrocks-be',
       folders,
     });
     const paths = ['/opt/starrocks/be/storage', '/opt/starrocks/be/storage-1'];
@@ -1044,7 +1051,9 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     const m = machine(shell);
     const registry_login = { registry: 'mirror:5000', user: 'ci', password_env: 'TOKEN' };
     const opened = await openMachineSession(m.connection(), m.host, {
-      ...{ ...nobodys(m.files), cluster: { ...cluster, registry_login }, service_secrets: { TOKEN: 'hunter22' } },
+      ...nobodys(m.files),
+      cluster: { ...cluster, registry_login },
+      service_secrets: { TOKEN: 'hunter22' },
     });
     sessions.push(opened);
     await opened.lock();

@@ -31,16 +31,25 @@ describeOnMachines(shells, 'a machine whose FE has taken over settings, in', she
     writeFileSync(join(machine.deploy, CONF), 'http_port = 1\n');
     const { host } = machine;
     const session = await openMachineSession(machine.connection(), host, {
-      ...{ cluster, files: machine.files, owner: { run: '', actor: '', commit: '' }, repository: '', secrets: [] },
-      ...{ counters: newSshCounters(), before: { docker: known({ engine: '28.5.2', compose: '2.40.0' }), images: {} } },
+      cluster,
+      files: machine.files,
+      owner: { run: '', actor: '', commit: '' },
+      repository: '',
+      secrets: [],
+      counters: newSshCounters(),
+      before: { docker: known({ engine: '28.5.2', compose: '2.40.0' }), images: {} },
     });
     open.push({ machine, session });
     await session.lock();
     await session.run({ kind: 'stage', host: host.address, digest: HOST_DIGEST });
     const seen = { host: host.address, service: 'starrocks-fe' } as const;
     const settle: SessionOperation = {
-      ...{ kind: 'settle', ...seen, expects: LABEL, digest: FE_DIGEST },
-      ...{ started_at: STARTED, path: CONF },
+      kind: 'settle',
+      ...seen,
+      expects: LABEL,
+      digest: FE_DIGEST,
+      started_at: STARTED,
+      path: CONF,
     };
     return { machine, session, seen, settle };
   }

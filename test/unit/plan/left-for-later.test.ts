@@ -49,7 +49,8 @@ describe('where each restart of a BE is an outage, because tablets have two repl
     const titles = story(grown, meets(grown, deployed(was)));
     expect(titles.flat()).toEqual(
       expect.arrayContaining([
-        ...['join starrocks-fe on 10.0.0.4', 'add starrocks-be on 10.0.0.4'],
+        'join starrocks-fe on 10.0.0.4',
+        'add starrocks-be on 10.0.0.4',
         ...[1, 2, 3].map(host => `restart starrocks-fe on 10.0.0.${host}`),
       ]),
     );
@@ -125,7 +126,9 @@ describe('a machine with a problem of its own', () => {
     const titles = story(desired, stopped(world, '10.0.0.4', 'starrocks-be'));
     expect(titles.flat()).toEqual(
       expect.arrayContaining([
-        ...['start starrocks-be on 10.0.0.4', 'join starrocks-fe on 10.0.0.5', 'restart starrocks-be on 10.0.0.3'],
+        'start starrocks-be on 10.0.0.4',
+        'join starrocks-fe on 10.0.0.5',
+        'restart starrocks-be on 10.0.0.3',
       ]),
     );
     expect(titles.flat().filter(title => title.includes('10.0.0.2'))).toEqual(later('E_MEMORY', 2));

@@ -28,7 +28,14 @@ import {
 
 const three = [{}, {}, {}];
 const container = (service: string, state: Container['state']): Container => ({
-  ...{ service, state, digest: 'x', image: '', image_id: '', health: 'starting', started_at: '', restarts: 0 },
+  service,
+  state,
+  digest: 'x',
+  image: '',
+  image_id: '',
+  health: 'starting',
+  started_at: '',
+  restarts: 0,
   mounts: {},
 });
 
@@ -145,8 +152,18 @@ describe('first bootstrap', () => {
         ...machine,
         by_hand: [
           {
-            ...{ service: 'starrocks-fe', id: 'x', image: '', state: 'running', started_at: '', mounts: {} },
-            ...{ network: 'host', restart_policy: 'no', env: {}, env_of_image: [], conf: null, conf_differs: [] },
+            service: 'starrocks-fe',
+            id: 'x',
+            image: '',
+            state: 'running',
+            started_at: '',
+            mounts: {},
+            network: 'host',
+            restart_policy: 'no',
+            env: {},
+            env_of_image: [],
+            conf: null,
+            conf_differs: [],
           },
         ],
       }),
@@ -164,7 +181,8 @@ describe('first bootstrap', () => {
   const founding = (desired: ClusterJson, more: Partial<ObservedMachine>, refused: boolean): World => {
     const state = { member: null, joining: false, founding: true, refused, peers: [], switches: null };
     return withMachine(emptyWorld(desired), '10.0.0.1', machine => ({
-      ...{ ...machine, ...more },
+      ...machine,
+      ...more,
       fe: { meta: 'partial', image: null, cluster_id: null, state },
     }));
   };

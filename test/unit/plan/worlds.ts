@@ -86,12 +86,18 @@ const be = (sketch: HostSketch, index: number, version: string): BeService => ({
 /** It has the ports of a third BE. */
 const cn = (sketch: HostSketch, version: string): BeService => ({
   ...be({ ...sketch, disks: 1 }, 2, version),
-  ...{ name: 'starrocks-cn', index: 'cn', digest: `cn-${sketch.cn}${released(version)}` },
+  name: 'starrocks-cn',
+  index: 'cn',
+  digest: `cn-${sketch.cn}${released(version)}`,
 });
 
 const tool = (kind: ToolService['kind'], port: number, text: string): ToolService => ({
-  ...{ kind, name: `starrocks-${kind}`, port, image: `${kind}:13.3.3` },
-  ...{ digest: `${kind}-${text}`, data: `/opt/starrocks-ha/data/${kind}` },
+  kind,
+  name: `starrocks-${kind}`,
+  port,
+  image: `${kind}:13.3.3`,
+  digest: `${kind}-${text}`,
+  data: `/opt/starrocks-ha/data/${kind}`,
 });
 
 export const MOVING = '10.0.0.100';

@@ -41,12 +41,21 @@ describe('the planner, in worlds that nobody thought of', () => {
   it('may refuse another role while an FE that leaves runs on a machine that nobody reaches', () => {
     const { complaint, searched } = judged({
       hosts: (['follower', 'follower', 'follower', null, 'follower'] as const).map(fe => ({ fe, be: 1, rack: 0 })),
-      ...{ replication: 3, allow_outage: false, password: false, release: 0, fresh: false, killed: null, live: false },
+      replication: 3,
+      allow_outage: false,
+      password: false,
+      release: 0,
+      fresh: false,
+      killed: null,
+      live: false,
       edits: [
         { kind: 'role-changed', at: 0 },
         { kind: 'host-removed', at: 3 },
       ],
-      ...{ before: [{ kind: 'unreachable', at: 4 }], after: [], monitoring: null, shared_data: false },
+      before: [{ kind: 'unreachable', at: 4 }],
+      after: [],
+      monitoring: null,
+      shared_data: false,
     });
     expect([complaint, searched]).toEqual([null, true]);
   });

@@ -91,7 +91,12 @@ describe('the checker names', () => {
   const world = () => meets(newer, deployed(five));
   const both = (['10.0.0.4', '10.0.0.5'] as const).map(
     (host): Step => ({
-      ...{ action: 'upgrade', host, service: 'starrocks-be', reason: '', gates: [], outage: null },
+      action: 'upgrade',
+      host,
+      service: 'starrocks-be',
+      reason: '',
+      gates: [],
+      outage: null,
       operations: [{ kind: 'activate', host, service: 'starrocks-be', expects: 'be-0-', digest: 'be-0--3.4.10' }],
     }),
   );

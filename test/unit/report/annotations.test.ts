@@ -4,7 +4,11 @@ import { reportJson } from '#deploy/report/json.ts';
 import { hostile, report } from './sample.ts';
 
 const problem = (at: number) => ({
-  ...{ code: 'E_SSH' as const, host: `10.88.0.${at}`, step: 'observe', message: 'It does not answer.', hint: 'Look.' },
+  code: 'E_SSH' as const,
+  host: `10.88.0.${at}`,
+  step: 'observe',
+  message: 'It does not answer.',
+  hint: 'Look.',
 });
 
 test('problems are errors, findings go by their severity, dangers warn', () => {
@@ -20,7 +24,8 @@ test('problems are errors, findings go by their severity, dangers warn', () => {
   ).toEqual([
     { level: 'error', title: 'E_SSH, 10.88.0.1, observe', message: 'It does not answer. Look.' },
     {
-      ...{ level: 'warning', title: 'dead, 10.88.0.13/starrocks-be' },
+      level: 'warning',
+      title: 'dead, 10.88.0.13/starrocks-be',
       message: 'Expected Alive true, found Alive false. Start it.',
     },
     { level: 'warning', title: 'analytics', message: 'The leader restarts.' },

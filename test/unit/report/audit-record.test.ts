@@ -18,8 +18,13 @@ const before = (): World => {
 describe('the record of a run', () => {
   it('tells who, when, why, from which commit and plan, every step with its times, and the rows before and after', () => {
     const told = report({
-      ...{ mode: 'restart', why: 'it felt slow', run: 'https://github.com/acme/infra/actions/runs/7' },
-      ...{ dangers: ['One warning.'], plan_digest: 'abc', commit: 'f00', outcome: 'failed' },
+      mode: 'restart',
+      why: 'it felt slow',
+      run: 'https://github.com/acme/infra/actions/runs/7',
+      dangers: ['One warning.'],
+      plan_digest: 'abc',
+      commit: 'f00',
+      outcome: 'failed',
       problems: [{ code: 'E_NOT_READY', host: '10.88.0.11', step: 'wait', message: 'It is not ready.', hint: 'Wait.' }],
     });
     expect(auditRecord(told, 'acme/infra', before())).toEqual({

@@ -49,8 +49,12 @@ describe('the drift issue', () => {
 
   it('is none for a cluster that is as declared but for a machine in maintenance, and does not name it otherwise', () => {
     const resting = {
-      ...{ kind: 'dead' as const, severity: 'warning' as const, node: '10.0.0.9/starrocks-be' },
-      ...{ expected: 'Alive true', found: 'Alive false', hint: 'End the maintenance.' },
+      kind: 'dead' as const,
+      severity: 'warning' as const,
+      node: '10.0.0.9/starrocks-be',
+      expected: 'Alive true',
+      found: 'Alive false',
+      hint: 'End the maintenance.',
     };
     const alone = report({ mode: 'drift', outcome: 'converged', steps: [], hosts: [], findings: [resting] });
     expect(driftIssue(alone, null, '2026-01-01T00:00:00.000Z')).toBeNull();
@@ -61,12 +65,18 @@ describe('the drift issue', () => {
   it('takes a thing whose numbers change for the same thing, and shows the newest numbers', () => {
     const drains = (left: number) =>
       report({
-        ...{ mode: 'drift', outcome: 'draining', hosts: [] },
+        mode: 'drift',
+        outcome: 'draining',
+        hosts: [],
         steps: [{ ...stopped('10.0.0.1'), reason: `${left} reasons` }],
         findings: [
           {
-            ...{ kind: 'draining', severity: 'warning', node: '10.0.0.8:9050', expected: 'no tablet' },
-            ...{ found: `${left} tablets left`, hint: 'Wait.' },
+            kind: 'draining',
+            severity: 'warning',
+            node: '10.0.0.8:9050',
+            expected: 'no tablet',
+            found: `${left} tablets left`,
+            hint: 'Wait.',
           },
         ],
       });
@@ -111,7 +121,9 @@ describe('the drift issue', () => {
   it('tells all that is wrong with one machine, each under its own name', () => {
     const of = (...codes: ('E_UNDECLARED' | 'E_UNREACHABLE')[]) =>
       report({
-        ...{ mode: 'drift', steps: [], findings: [] },
+        mode: 'drift',
+        steps: [],
+        findings: [],
         hosts: [{ address: '10.0.0.9', outcome: 'failed', why: 'the first of them', services: [] }],
         problems: codes.map((code, at) => ({ code, host: '10.0.0.9', step: null, message: `No. ${at}`, hint: '' })),
       });

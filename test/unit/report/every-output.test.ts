@@ -26,7 +26,9 @@ const found = (text: string) => ({
   diagnostics: [
     {
       ...({ code: 'E_ADDRESS', severity: 'error', line: 3, column: 1, endLine: 3, endColumn: 2 } as const),
-      ...{ file: 'cluster.yaml', message: text, hint: text },
+      file: 'cluster.yaml',
+      message: text,
+      hint: text,
     },
   ],
   differences: [{ path: text, kind: 'foreign' as const }],

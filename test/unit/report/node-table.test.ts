@@ -2,15 +2,33 @@ import { expect, it } from 'vitest';
 import { nodeTable } from '#deploy/report/node-table.ts';
 
 const frontend = (at: number, more = {}) => ({
-  ...{ Name: `192.168.1.${at}_9010_1797541860091`, IP: `192.168.1.${at}`, EditLogPort: '9010', QueryPort: '9030' },
-  ...{ Role: at === 10 ? 'LEADER' : 'FOLLOWER', ClusterId: '429413794', Join: 'true', Alive: 'true', ErrMsg: '' },
-  ...{ ReplayedJournalId: '129', LastHeartbeat: '2026-12-17 21:13:29', Version: '4.1.8-0fee310', ...more },
+  Name: `192.168.1.${at}_9010_1797541860091`,
+  IP: `192.168.1.${at}`,
+  EditLogPort: '9010',
+  QueryPort: '9030',
+  Role: at === 10 ? 'LEADER' : 'FOLLOWER',
+  ClusterId: '429413794',
+  Join: 'true',
+  Alive: 'true',
+  ErrMsg: '',
+  ReplayedJournalId: '129',
+  LastHeartbeat: '2026-12-17 21:13:29',
+  Version: '4.1.8-0fee310',
+  ...more,
 });
 
 const backend = (at: number, more = {}) => ({
-  ...{ BackendId: `${10_000 + at}`, IP: `192.168.1.${at}`, HeartbeatPort: '9050', Alive: 'true' },
-  ...{ SystemDecommissioned: 'false', ClusterDecommissioned: 'false', TabletNum: '30', ErrMsg: '' },
-  ...{ LastHeartbeat: '2026-12-17 21:13:29', Version: '4.1.8-0fee310', Status: `{"last":"${'x'.repeat(200)}"}` },
+  BackendId: `${10_000 + at}`,
+  IP: `192.168.1.${at}`,
+  HeartbeatPort: '9050',
+  Alive: 'true',
+  SystemDecommissioned: 'false',
+  ClusterDecommissioned: 'false',
+  TabletNum: '30',
+  ErrMsg: '',
+  LastHeartbeat: '2026-12-17 21:13:29',
+  Version: '4.1.8-0fee310',
+  Status: `{"last":"${'x'.repeat(200)}"}`,
   ...more,
 });
 

@@ -26,7 +26,8 @@ test('it tells what changed, why, in which order, how long it took, and every ho
 test('a plan is told as a plan: the waves in their order, and steps that are still to come', () => {
   const steps = report().steps.map(step => ({ ...step, outcome: 'planned' as const, started: null, ended: null }));
   const planned: PlannedStep = {
-    ...{ title: 'restart starrocks-be on 10.88.0.11', reason: 'be.conf differs' },
+    title: 'restart starrocks-be on 10.88.0.11',
+    reason: 'be.conf differs',
     ...({ action: 'restart', host: '10.88.0.11', service: 'starrocks-be', seconds: 16 } as const),
   };
   const noticed = ['CREATE TABLE fails.'];
@@ -57,8 +58,11 @@ test('a failure tells the reason first, what to do, and the log that shows it', 
         outcome: 'failed',
         problems: [
           {
-            ...{ code: 'E_FE_NOT_READY', host: '10.88.0.12', step: 'start starrocks-fe' },
-            ...{ message: 'It was not ready within 300 s.', hint: 'Look at its log.' },
+            code: 'E_FE_NOT_READY',
+            host: '10.88.0.12',
+            step: 'start starrocks-fe',
+            message: 'It was not ready within 300 s.',
+            hint: 'Look at its log.',
             detail: ['ERROR no such env variable: NOPE', 'a line with ``` in it'],
           },
         ],
@@ -144,12 +148,10 @@ test('what is too long is cut between rows, lowest rank first, and said', () => 
 
 test('a page of a thousand hosts and a huge error stays within what GitHub keeps', () => {
   const hosts = Array.from({ length: 1000 }, (_, at) => ({
-    ...{
-      address: `10.88.${at >> 8}.${at & 255}`,
-      outcome: 'failed' as const,
-      why: `${at} ${'y'.repeat(99_998 - `${at}`.length + 1)}`,
-      services: [],
-    },
+    address: `10.88.${at >> 8}.${at & 255}`,
+    outcome: 'failed' as const,
+    why: `${at} ${'y'.repeat(99_998 - `${at}`.length + 1)}`,
+    services: [],
   }));
   const text = jobSummary(report({ outcome: 'failed', hosts }));
   expect(Buffer.byteLength(text)).toBeLessThanOrEqual(1024 * 1024);

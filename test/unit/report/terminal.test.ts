@@ -51,8 +51,12 @@ test('findings and problems tell where, what and what to do', () => {
     report({
       findings: [
         {
-          ...{ kind: 'dead', severity: 'error', node: '10.88.0.12/starrocks-be', expected: 'Alive true' },
-          ...{ found: 'Alive false', hint: 'Look at docker logs.' },
+          kind: 'dead',
+          severity: 'error',
+          node: '10.88.0.12/starrocks-be',
+          expected: 'Alive true',
+          found: 'Alive false',
+          hint: 'Look at docker logs.',
         },
       ],
       problems: [
@@ -95,8 +99,10 @@ test.each(['\u001b[2Jgone', 'a\rb', 'a\nb', '\u0007', '\u009b31m', '\u202eexe.tx
 test('a plan says what each wave takes away and what is left', () => {
   const wave = { steps: [], impact: null };
   const impact = {
-    ...{ down: ['10.88.0.11/starrocks-be'], quorum: { up: 3, needed: 2, all: 3 } },
-    ...{ replicas: { away: 1, allowed: 1, left: 2, all: 3 }, next_failure: 'One more BE down could stop writes.' },
+    down: ['10.88.0.11/starrocks-be'],
+    quorum: { up: 3, needed: 2, all: 3 },
+    replicas: { away: 1, allowed: 1, left: 2, all: 3 },
+    next_failure: 'One more BE down could stop writes.',
     clients: ['CREATE TABLE fails.'],
   };
   const planned = report({

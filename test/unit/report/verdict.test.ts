@@ -50,7 +50,12 @@ test('a failure that only verify found tells the first error', () => {
 
 test('durations', () => {
   expect([400, 9999, 12_345, 59_999, 65_000, 3_600_000].map(durationText)).toEqual([
-    ...['0.4s', '9.9s', '12s', '59s', '1m 05s', '60m 00s'],
+    '0.4s',
+    '9.9s',
+    '12s',
+    '59s',
+    '1m 05s',
+    '60m 00s',
   ]);
   expect(durationText(Number.NaN)).toBe('');
 });
@@ -76,7 +81,10 @@ test('a stop says what the next deploy does', () => {
 
 test('a deploy that leaves something for later says so, what for, and whether the next one has anything to do', () => {
   const waiting = ['10.88.0.11', '10.88.0.12'].map(host => ({
-    ...{ code: 'E_OUTAGE' as const, host, step: 'plan', hint: 'Allow it.' },
+    code: 'E_OUTAGE' as const,
+    host,
+    step: 'plan',
+    hint: 'Allow it.',
     message: `Restarting ${host} causes an outage.`,
   }));
   const left = '2 changes are left for later: Restarting 10.88.0.11 causes an outage.';

@@ -80,7 +80,10 @@ describe('the comment', () => {
 
   it('names what is left for later, and what would allow it', () => {
     const waiting = three.map(host => ({
-      ...{ code: 'E_OUTAGE' as const, host, step: 'plan', hint: 'Allow it.' },
+      code: 'E_OUTAGE' as const,
+      host,
+      step: 'plan',
+      hint: 'Allow it.',
       message: `Restarting starrocks-be on ${host} causes an outage.`,
     }));
     const text = planComment({ ...grown, waiting }, context);
@@ -96,7 +99,10 @@ describe('the comment', () => {
 
   it('tells once what many machines are refused for', () => {
     const moved = (host: string) => ({
-      ...{ code: 'E_FE_PORT_MOVED' as const, host, step: 'plan', hint: 'Put the old port back.' },
+      code: 'E_FE_PORT_MOVED' as const,
+      host,
+      step: 'plan',
+      hint: 'Put the old port back.',
       message: `The FE of ${host} is registered with http_port 8030.`,
     });
     const text = planComment({ ...grown, problems: three.map(moved) }, context);

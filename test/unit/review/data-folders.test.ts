@@ -5,7 +5,10 @@ import { cluster, emptyMachine } from '../plan/worlds.ts';
 const on = (mount: string | undefined, gb: number) => (_: string) => ({
   ...emptyMachine(),
   disks: ['/opt/starrocks-ha/data/be-0/storage', '/data1/be-0/storage'].map(path => ({
-    ...{ path, free: gb * 1e9, total: 2 ** 42, access: 'writable' as const },
+    path,
+    free: gb * 1e9,
+    total: 2 ** 42,
+    access: 'writable' as const,
     ...(mount !== undefined && { mount }),
   })),
 });

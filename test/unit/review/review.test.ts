@@ -237,7 +237,9 @@ describe('a review', () => {
       const one = ['192.168.1.10'];
       const alone = 'default_replication_num: 1\n';
       expect(codes(yaml(one, alone), yaml(one, `${alone}${conf}`))).toEqual({
-        ...{ refused: [], later: ['E_OUTAGE'], nothing: false },
+        refused: [],
+        later: ['E_OUTAGE'],
+        nothing: false,
         headline: 'changes nothing on any machine; leaves 1 change for later',
       });
     });

@@ -178,7 +178,8 @@ describe('a new address is refused', () => {
 it('the only FE starts at its new address once a person has recovered its metadata there', () => {
   const one = cluster([{}], { default_replication_num: 1 });
   const recovered = moved({
-    ...{ before: one, old: '10.0.0.1' },
+    before: one,
+    old: '10.0.0.1',
     machine: machine => ({ ...machine, fe: { ...machine.fe, name: `${NEW}_9010_1798268720626` } }),
   });
   const { waves, problems } = planOf({ ...recovered, cluster: unknown('no FE answers') }, readdressed(one, '10.0.0.1'));

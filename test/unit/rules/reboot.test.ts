@@ -44,8 +44,10 @@ describe('a reboot of machines', () => {
     const before = `apt-get -y upgrade && echo "it's $HOME"`;
     const steps = plannedSteps(three, deployed(three), { ...only(2, 3), before });
     expect(steps.filter(step => step.action === 'command' || step.action === 'reboot').map(stepTitle)).toEqual([
-      ...['run your command on 10.0.0.2', 'reboot 10.0.0.2'],
-      ...['run your command on 10.0.0.3', 'reboot 10.0.0.3'],
+      'run your command on 10.0.0.2',
+      'reboot 10.0.0.2',
+      'run your command on 10.0.0.3',
+      'reboot 10.0.0.3',
     ]);
     expect(steps.find(step => step.action === 'command')?.operations).toEqual([
       { kind: 'runCommand', host: '10.0.0.2', command: before },

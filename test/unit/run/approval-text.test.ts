@@ -72,7 +72,13 @@ describe('the input approved', () => {
       waves: [
         {
           steps: steps.map(({ address, service }) => ({
-            ...{ action: 'restart' as const, host: address, service, reason: '', operations: [], gates: [], outage },
+            action: 'restart' as const,
+            host: address,
+            service,
+            reason: '',
+            operations: [],
+            gates: [],
+            outage,
           })),
         },
       ],

@@ -22,7 +22,10 @@ async function waits(
   const told: (string | null)[] = [];
   let asked = 0;
   const jobs = new JobWaits({
-    ...{ limitMs, mayInterrupt, pollMs: 5, signal: new AbortController().signal },
+    limitMs,
+    mayInterrupt,
+    pollMs: 5,
+    signal: new AbortController().signal,
     ask: async () => answers[Math.min(asked++, answers.length - 1)] ?? none,
     onProgress: ({ doing }) => void told.push(doing),
   });

@@ -19,7 +19,10 @@ async function waits(desired: ReturnType<typeof three>, counts: readonly number[
   const after = await waitForTabletRepairs(
     buildView({ desired, world: start, request: everything, memory: initialRunMemory(start) }),
     {
-      ...{ steps, patienceMs: 100, pollMs: 5, signal: new AbortController().signal },
+      steps,
+      patienceMs: 100,
+      pollMs: 5,
+      signal: new AbortController().signal,
       observe: async before => torn(before, counts[Math.min(++looks, counts.length - 1)] ?? 0),
       onProgress: ({ doing }) => void told.push(doing),
     },

@@ -20,19 +20,33 @@ const plan = makePlan(desired, world, everything);
 const [prepare, ...restarts] = plan.waves.map(wave => wave.steps);
 
 const record = (step: Step, outcome: StepRecord['outcome']): StepRecord => ({
-  ...{ title: stepTitle(step), step, outcome, started: 0, ended: 1000 },
+  title: stepTitle(step),
+  step,
+  outcome,
+  started: 0,
+  ended: 1000,
 });
 const remembered: Step = {
-  ...{ action: 'remember', host: '10.0.0.5', service: null, reason: 'an FE is new' },
-  ...{ operations: [], gates: [], outage: null },
+  action: 'remember',
+  host: '10.0.0.5',
+  service: null,
+  reason: 'an FE is new',
+  operations: [],
+  gates: [],
+  outage: null,
 };
 
 const problem = (host: string | null): Problem => ({
-  ...{ code: 'E_BE_NOT_READY', host, step: 'restart starrocks-be' },
-  ...{ message: 'It was not back within 300 s.\nIts log says more.', hint: 'Look at its log.' },
+  code: 'E_BE_NOT_READY',
+  host,
+  step: 'restart starrocks-be',
+  message: 'It was not back within 300 s.\nIts log says more.',
+  hint: 'Look at its log.',
 });
 const unreached = new DeployError({
-  ...{ code: 'E_UNREACHABLE', host: '10.0.0.6', hint: 'Is it up?' },
+  code: 'E_UNREACHABLE',
+  host: '10.0.0.6',
+  hint: 'Is it up?',
   message: '10.0.0.6 cannot be reached over SSH: EHOSTUNREACH.',
 });
 

@@ -34,10 +34,21 @@ describe('a change of the password', () => {
   async function refused(password: string, more: Partial<RunInput> = {}, variable: string | null = null) {
     project.compile(yaml(three).replace('3.3.18', `3.3.18, password: ${password}`));
     const input: RunInput = {
-      ...{ mode: 'password', generated: project.generated, clusterFile: null, knownHosts: '', parallelism: 1 },
+      mode: 'password',
+      generated: project.generated,
+      clusterFile: null,
+      knownHosts: '',
+      parallelism: 1,
       credentials: { privateKey, passphrase: null },
-      ...{ password: null, token: null, hosts: [], service: '', reason: '', approved: '', timeouts: '' },
-      ...{ dryRun: true, checkWrites: false },
+      password: null,
+      token: null,
+      hosts: [],
+      service: '',
+      reason: '',
+      approved: '',
+      timeouts: '',
+      dryRun: true,
+      checkWrites: false,
       ...more,
     };
     const env = { STARROCKS_PASSWORD: 'old' };

@@ -40,7 +40,10 @@ it('writes the first row before the first node stops, because a BE that is down 
   const fe = await fakeFe(sql => (sql.startsWith('SELECT COUNT') ? [{ found: sql.split(' ').at(-1) ?? '' }] : 'ok'));
   const desired = cluster([{}, {}, {}]);
   const options = {
-    ...{ desired: { cluster: desired }, request: { intent: 'converge' }, password: null, checkWrites: true },
+    desired: { cluster: desired },
+    request: { intent: 'converge' },
+    password: null,
+    checkWrites: true,
     signal: new AbortController().signal,
   } as unknown as RunOptions;
   const frontends = [{ address: '10.0.0.1', clock_skew_ms: 0, forward: () => fe.connect() }];

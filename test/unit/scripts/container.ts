@@ -56,9 +56,12 @@ export const backends = (rows: readonly (readonly [ip: string, port: string])[])
   `${[['BackendId', 'IP', 'HeartbeatPort'].join('\t'), ...rows.map(([ip, port], index) => [String(10001 + index), ip, port].join('\t'))].join('\n')}\n`;
 
 const short = {
-  ...{ FE_WAIT_SECONDS: '3', BE_WAIT_SECONDS: '3' },
-  ...{ FE_POLL_SECONDS: '0.05', BE_POLL_SECONDS: '0.05' },
-  ...{ FE_REPORT_SECONDS: '1', BE_REPORT_SECONDS: '1' },
+  FE_WAIT_SECONDS: '3',
+  BE_WAIT_SECONDS: '3',
+  FE_POLL_SECONDS: '0.05',
+  BE_POLL_SECONDS: '0.05',
+  FE_REPORT_SECONDS: '1',
+  BE_REPORT_SECONDS: '1',
   BE_REFUSE_SECONDS: '2',
 };
 

@@ -124,18 +124,12 @@ describe('known_hosts', () => {
     };
     const all = found([]);
     expect(all.map(({ keys, revoked }) => [keys.length, revoked.length])).toEqual([
-      ...[
-        [3, 1],
-        [1, 0],
-      ],
-      ...[
-        [3, 0],
-        [0, 0],
-      ],
-      ...[
-        [1, 0],
-        [0, 0],
-      ],
+      [3, 1],
+      [1, 0],
+      [3, 0],
+      [0, 0],
+      [1, 0],
+      [0, 0],
     ]);
     for (const some of [places, places.toReversed(), places.slice(2, 4)]) expect(found(some)).toEqual(all);
   });

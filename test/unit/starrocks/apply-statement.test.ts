@@ -31,7 +31,10 @@ function obey(sql: string): Answer {
 }
 
 const access = (password: string | null = null) => ({
-  ...{ connect: fe.connect, user: 'root', password, timeoutMs: 2000 },
+  connect: fe.connect,
+  user: 'root',
+  password,
+  timeoutMs: 2000,
 });
 const once = { limitMs: 0, pauseMs: 0 };
 const patient = { limitMs: 10_000, pauseMs: 1 };

@@ -14,7 +14,9 @@ const running = async (answers: Readonly<Record<string, readonly SqlRow[]>>) => 
 const jobs = (...states: readonly string[]): SqlRow[] => states.map((State, at) => ({ DbName: `db${at}`, State }));
 const tasks = (counts: Readonly<Record<string, number>>): SqlRow[] =>
   ['CREATE', 'MAKE_SNAPSHOT', 'UPLOAD', 'DOWNLOAD', 'MOVE', 'Total'].map(TaskType => ({
-    ...{ TaskType, FailedNum: '0', TotalNum: String(counts[TaskType] ?? 0) },
+    TaskType,
+    FailedNum: '0',
+    TotalNum: String(counts[TaskType] ?? 0),
   }));
 
 it('counts backups and restores that have not ended, in any way', async () => {

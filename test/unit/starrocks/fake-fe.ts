@@ -130,8 +130,17 @@ function respond(side: ServerSide, answer: Answer): void {
 
 const columns = (names: readonly string[]) =>
   names.map(name => ({
-    ...{ catalog: 'def', schema: '', table: '', orgTable: '', name, orgName: name },
-    ...{ characterSet: 33, columnLength: 255, columnType: 253, flags: 0, decimals: 0 },
+    catalog: 'def',
+    schema: '',
+    table: '',
+    orgTable: '',
+    name,
+    orgName: name,
+    characterSet: 33,
+    columnLength: 255,
+    columnType: 253,
+    flags: 0,
+    decimals: 0,
   }));
 
 /** A stream to a port of 127.0.0.1; rejects when it is closed, as a forwarded channel does. */

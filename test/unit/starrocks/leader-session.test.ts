@@ -17,9 +17,21 @@ let session: LeaderSession;
 let reply: (sql: string) => Reply;
 
 const row = (host: string): SqlRow => ({
-  ...{ Name: host, IP: host, EditLogPort: '9010', HttpPort: '8030', QueryPort: '9030', RpcPort: '9020' },
-  ...{ Role: host === leader ? 'LEADER' : 'FOLLOWER', ClusterId: '1', Join: 'true', Alive: 'true' },
-  ...{ ReplayedJournalId: '1', LastHeartbeat: '2026-12-24 10:00:00', ErrMsg: '', StartTime: 'NULL', Version: '4.1.8' },
+  Name: host,
+  IP: host,
+  EditLogPort: '9010',
+  HttpPort: '8030',
+  QueryPort: '9030',
+  RpcPort: '9020',
+  Role: host === leader ? 'LEADER' : 'FOLLOWER',
+  ClusterId: '1',
+  Join: 'true',
+  Alive: 'true',
+  ReplayedJournalId: '1',
+  LastHeartbeat: '2026-12-24 10:00:00',
+  ErrMsg: '',
+  StartTime: 'NULL',
+  Version: '4.1.8',
 });
 
 function answer(sql: string): Reply {
@@ -43,10 +55,15 @@ beforeEach(async () => {
   [leader, said, reply] = ['10.0.0.1', [], () => 'ok'];
   fes = new Map(await Promise.all(FES.map(async address => [address, await fakeFe(answer)] as const)));
   session = new LeaderSession({
-    ...{ user: 'root', password: 'secret', timeoutMs: 5000, patienceMs: 10_000, takesAny: false },
+    user: 'root',
+    password: 'secret',
+    timeoutMs: 5000,
+    patienceMs: 10_000,
+    takesAny: false,
     say: text => said.push(text),
     ways: {
-      ...{ addresses: FES, query_port: 9030 },
+      addresses: FES,
+      query_port: 9030,
       to: async address => ({ address, clock_skew_ms: 0, forward: async host => (stream = await dial(fe(host).port)) }),
     },
   });

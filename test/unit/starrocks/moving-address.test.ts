@@ -14,7 +14,8 @@ const held = holding(deployed(desired), '10.0.0.1');
 async function tried(work: (live: LiveCluster) => Promise<unknown>, away = ''): Promise<string[]> {
   const all: string[] = [];
   const ask = (address: string) => ({
-    ...{ address, clock_skew_ms: 0 },
+    address,
+    clock_skew_ms: 0,
     forward: async (host: string, port: number): Promise<never> => {
       all.push(`${address} → ${host}:${port}`);
       throw new Error(address === away ? 'Not connected' : 'Connection refused');

@@ -35,7 +35,9 @@ describe('the tablets that a BE has and other BEs could not replace', () => {
 describe('the questions for replicas', () => {
   it('are about tables with data, whatever their names are', () => {
     const rows = ['OLAP', 'VIEW', 'MATERIALIZED_VIEW'].map((Type, at) => ({
-      ...{ TableId: `2${at}`, TableName: `t\`${at}`, Type },
+      TableId: `2${at}`,
+      TableName: `t\`${at}`,
+      Type,
     }));
     const [table, view] = parseDataTables('shop', '10', rows);
     if (table === undefined || view === undefined) throw new Error('two of them have data');

@@ -13,7 +13,9 @@ import { type FakeFe, fakeFe } from './fake-fe.ts';
 
 const USER = 'deployer';
 const STATEMENTS = createUserStatements({
-  ...{ user: USER, identified: `WITH mysql_native_password AS '*${'0'.repeat(40)}'`, isShared: true },
+  user: USER,
+  identified: `WITH mysql_native_password AS '*${'0'.repeat(40)}'`,
+  isShared: true,
 });
 
 /** Each right that is granted by itself, and the statements without it. */

@@ -49,15 +49,29 @@ test('an FE just added has no time and no version, not the word NULL', () => {
 test('a BE just added has ports of -1 and no times', () => {
   const added = parseBackendRows(transcript('3.3/show-backends-just-added.tsv'))[2];
   expect(added).toMatchObject({
-    ...{ id: '13003', be_port: -1, http_port: -1, brpc_port: -1, last_start_time: null, last_heartbeat: null },
-    ...{ alive: false, version: null, tablet_num: 0 },
+    id: '13003',
+    be_port: -1,
+    http_port: -1,
+    brpc_port: -1,
+    last_start_time: null,
+    last_heartbeat: null,
+    alive: false,
+    version: null,
+    tablet_num: 0,
   });
 });
 
 test('the BEs of 3.5 are read, StatusCode or not', () => {
   expect(parseBackendRows(transcript('3.5/show-backends.tsv'))[0]).toMatchObject({
-    ...{ host: '10.88.0.14', heartbeat_port: 9050, be_port: 9060, http_port: 8040, brpc_port: 8060, alive: true },
-    ...{ system_decommissioned: false, cluster_decommissioned: false, location: '' },
+    host: '10.88.0.14',
+    heartbeat_port: 9050,
+    be_port: 9060,
+    http_port: 8040,
+    brpc_port: 8060,
+    alive: true,
+    system_decommissioned: false,
+    cluster_decommissioned: false,
+    location: '',
   });
 });
 
@@ -100,6 +114,9 @@ test('unhealthy and inconsistent tablets are counted in the row Total', () => {
   expect(parseTabletTotals([])).toEqual(none);
   expect(parseTabletTotals([{ DbId: 'Total' }])).toEqual(none);
   expect(parseTabletTotals([{ DbId: 'Total', tabletnum: '60', ReplicaNum: '180', UnhealthyTabletNum: 'x' }])).toEqual({
-    ...{ unhealthy_tablets: null, inconsistent_tablets: null, tablets: 60, replicas: 180 },
+    unhealthy_tablets: null,
+    inconsistent_tablets: null,
+    tablets: 60,
+    replicas: 180,
   });
 });

@@ -52,7 +52,9 @@ const thin = (name: string, count: number): SqlRow => ({
   REPLICAS: String(count),
 });
 const setting = (NAME: string, VALUE: string, byDefault: string): SqlRow => ({
-  ...{ BE_ID: '10002', NAME, VALUE },
+  BE_ID: '10002',
+  NAME,
+  VALUE,
   DEFAULT: byDefault,
 });
 
@@ -86,7 +88,10 @@ test('one FE tells the members, tables, disks and settings; the others tell thei
 
 test('a cluster on object storage tells its default volume, and is not asked for replicas', async () => {
   const volume = (name: string, isDefault: boolean): SqlRow => ({
-    ...{ Name: name, Type: 'S3', IsDefault: String(isDefault), Location: `s3://lake/${name}` },
+    Name: name,
+    Type: 'S3',
+    IsDefault: String(isDefault),
+    Location: `s3://lake/${name}`,
     Params: '{"aws.s3.secret_key":"******","aws.s3.region":"eu-central-1"}',
   });
   answer('ADMIN SHOW', config({ run_mode: 'shared_data' }));
@@ -196,7 +201,10 @@ test('a wrong password stays an error of the login', async () => {
 test('a big cluster is asked for less, and the answer says so', async () => {
   const [row = {}] = transcript('3.5/show-backends.tsv');
   const many = Array.from({ length: 5 }, (_, at) => ({
-    ...{ ...row, BackendId: String(at), TabletNum: '1000', MaxDiskUsedPct: `${at}0.00 %` },
+    ...row,
+    BackendId: String(at),
+    TabletNum: '1000',
+    MaxDiskUsedPct: `${at}0.00 %`,
   }));
   answer('SHOW BACKENDS', many);
   const seen = await survey({ replicas: 4999, backends: 2, tables: 2, settings: 3, frontends: 1 });

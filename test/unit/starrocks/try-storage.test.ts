@@ -22,7 +22,8 @@ afterAll(() => server.close());
 
 /** Every name leads to the server. */
 const ask = {
-  ...{ address: '10.0.0.1', clock_skew_ms: 0 },
+  address: '10.0.0.1',
+  clock_skew_ms: 0,
   forward: async (host: string, to: number) => {
     reached.push(`${host}:${to}`);
     return connect(port, '127.0.0.1');

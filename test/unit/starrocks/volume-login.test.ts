@@ -35,7 +35,9 @@ const rowsOf = ({ columns, rows }: Table) =>
   rows.map(row => Object.fromEntries(columns.map((column, at) => [column, row[at] ?? ''])));
 
 const onS3 = (properties: Record<string, string>, secrets: Record<string, string> = {}): VolumeSettings => ({
-  ...{ location: 's3://lake/a', properties: { 'aws.s3.region': 'eu-central-1', ...properties }, secrets },
+  location: 's3://lake/a',
+  properties: { 'aws.s3.region': 'eu-central-1', ...properties },
+  secrets,
 });
 const KEYS = onS3({}, { 'aws.s3.access_key': 'id', 'aws.s3.secret_key': 'secret' });
 const PROFILE = onS3({ 'aws.s3.use_instance_profile': 'true' });

@@ -21,7 +21,9 @@ it('finds tables with a partition that needs more BEs than there will be, withou
   answers = {
     "SHOW PROC '/dbs'": ['shop', '_statistics_'].map((DbName, at) => ({ DbId: `1${at}`, DbName })),
     "SHOW PROC '/dbs/10'": ['orders', 'days', 'notes'].map((TableName, at) => ({
-      ...{ TableId: `2${at}`, TableName, Type: 'OLAP' },
+      TableId: `2${at}`,
+      TableName,
+      Type: 'OLAP',
     })),
     "SHOW PROC '/dbs/11'": [{ TableId: '30', TableName: 'column_statistics', Type: 'OLAP' }],
     "SHOW PROC '/dbs/10/20/partitions'": [partition(3)],

@@ -21,7 +21,10 @@ test('when no leader answers nothing else is judged', () => {
   const after = { ...world(rows()), cluster: unknown('127.0.0.11: no answer within 20 s') };
   expect(verifyCluster(desired(), null, after, nobody)).toEqual([
     {
-      ...{ kind: 'unknown', severity: 'error', node: null, expected: "the leader's rows" },
+      kind: 'unknown',
+      severity: 'error',
+      node: null,
+      expected: "the leader's rows",
       found: '127.0.0.11: no answer within 20 s',
       hint: expect.stringContaining('more than half'),
     },
@@ -116,7 +119,9 @@ test('a location that was declared and is another; none declared judges none', (
   expect(look({ backends }, wanted)).toEqual([['wrong-location', `${one}/starrocks-be`, 'no location']]);
   const after = { ...world(rows({ backends })), old_locations: { [two]: 'rack:r9' } };
   expect(brief(verifyCluster(wanted, null, after, nobody))).toContainEqual([
-    ...['wrong-location', `${two}/starrocks-be`, 'rack:r9'],
+    'wrong-location',
+    `${two}/starrocks-be`,
+    'rack:r9',
   ]);
 });
 

@@ -37,7 +37,8 @@ describe('a declared node that is registered by a name', () => {
       waves: [],
       problems: [
         {
-          ...{ code: 'E_RENAMED', host: '10.0.0.2' },
+          code: 'E_RENAMED',
+          host: '10.0.0.2',
           message: 'The BE of 10.0.0.2 is registered by a name, be2.example:9050.',
           hint: expect.stringContaining('`ALTER SYSTEM MODIFY BACKEND HOST "be2.example" TO "10.0.0.2"`'),
         },

@@ -107,12 +107,19 @@ describe('cluster.json', () => {
   it('may name the tools of a host, each with all that a deploy needs', () => {
     const json = JSON.parse(textOf());
     const tool = {
-      ...{ kind: 'prometheus', name: 'starrocks-prometheus', image: 'prom/prometheus:v3.5.0' },
-      ...{ digest: 'a'.repeat(64), port: 9090, data: '/opt/starrocks-ha/data/prometheus' },
+      kind: 'prometheus',
+      name: 'starrocks-prometheus',
+      image: 'prom/prometheus:v3.5.0',
+      digest: 'a'.repeat(64),
+      port: 9090,
+      data: '/opt/starrocks-ha/data/prometheus',
     };
     json.hosts[0].tools = [tool];
     json.hosts[0].files.push({
-      ...{ path: 'conf/prometheus/prometheus.yml', sha256: 'b'.repeat(64), mode: '0644', service: tool.name },
+      path: 'conf/prometheus/prometheus.yml',
+      sha256: 'b'.repeat(64),
+      mode: '0644',
+      service: tool.name,
     });
     expect(readClusterJson(JSON.stringify(json))).toEqual({ cluster: json });
     for (const key of Object.keys(tool)) {

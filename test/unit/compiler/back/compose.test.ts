@@ -143,8 +143,12 @@ describe('docker-compose.yml', () => {
       expect(services[`starrocks-${kind}`]).toMatchObject({
         user: '0:0',
         command: [
-          ...['bash', '/opt/starrocks/run/bin/as-user.sh', '1000:1000', kind],
-          ...['bash', `/opt/starrocks/run/bin/${kind}-entrypoint.sh`],
+          'bash',
+          '/opt/starrocks/run/bin/as-user.sh',
+          '1000:1000',
+          kind,
+          'bash',
+          `/opt/starrocks/run/bin/${kind}-entrypoint.sh`,
         ],
       });
     expect(services['starrocks-cn'].command).toContain('be-cn');

@@ -133,7 +133,11 @@ hosts:
 
 const digestWith = (path: string, text: string): string =>
   serviceDigest({
-    ...{ name: 'starrocks-fe', definition: '{}', env: {}, deploy_dir: '/', shared: new RenderCache() },
+    name: 'starrocks-fe',
+    definition: '{}',
+    env: {},
+    deploy_dir: '/',
+    shared: new RenderCache(),
     files: [{ path, text, mode: '0644', services: ['starrocks-fe'] }],
   });
 

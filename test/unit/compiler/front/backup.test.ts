@@ -20,7 +20,9 @@ it('the place of backups reaches the Action, and no machine', () => {
     location: 's3://backups/a',
     properties: { 'aws.s3.region': 'eu-central-1' },
     secrets: { 'aws.s3.access_key': 'ID', 'aws.s3.secret_key': 'KEY' },
-    ...{ every: '1d', prove: '7d', keep: 14 },
+    every: '1d',
+    prove: '7d',
+    keep: 14,
   });
   expect(having.clusterJson.hosts).toEqual(without.clusterJson.hosts);
   const changed = [...having.texts].filter(([path, text]) => without.texts.get(path) !== text).map(([path]) => path);

@@ -36,14 +36,12 @@ it('a port that is chosen by itself is never one of them', () => {
       fe: {},
       hosts: [
         {
-          ...{
-            address: '10.0.0.1',
-            at: { start: 0, end: 0 },
-            carriesFe: false,
-            fe_conf_ports: {},
-            proxy_ports: {},
-            monitoring_ports: low,
-          },
+          address: '10.0.0.1',
+          at: { start: 0, end: 0 },
+          carriesFe: false,
+          fe_conf_ports: {},
+          proxy_ports: {},
+          monitoring_ports: low,
           be: [{ index: 0, at: { start: 0, end: 0 }, ports: {}, conf_ports: {} }],
         },
       ],

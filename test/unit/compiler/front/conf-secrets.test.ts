@@ -24,8 +24,11 @@ describe('a secret line of a conf file', () => {
     expect(fileOf(AT, 'conf/fe/fe.conf')).toContain('\nssl_keystore_password = ${SECRET_SSL_KEYSTORE_PASSWORD}\n');
 
     expect(servicesOf(AT)['starrocks-fe'].command).toEqual([
-      ...['bash', '/opt/starrocks/run/bin/with-secrets.sh', '/opt/starrocks/run/state/fe/secrets'],
-      ...['bash', '/opt/starrocks/run/bin/fe-entrypoint.sh'],
+      'bash',
+      '/opt/starrocks/run/bin/with-secrets.sh',
+      '/opt/starrocks/run/state/fe/secrets',
+      'bash',
+      '/opt/starrocks/run/bin/fe-entrypoint.sh',
     ]);
     expect(clusterJson.hosts[0]?.fe?.secrets).toEqual({ SECRET_SSL_KEYSTORE_PASSWORD: 'KEYSTORE' });
     expect(clusterJson.hosts[0]?.be[0]).not.toHaveProperty('secrets');

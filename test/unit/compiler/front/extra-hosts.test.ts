@@ -8,8 +8,13 @@ describe('names that containers must know', () => {
     const text = withHost('extra_hosts: { namenode.internal: 192.168.1.50, nn6: "fe80::1" }');
     const { texts, servicesOf, clusterJson } = compiled(text);
     expect(servicesOf('192.168.1.13')['starrocks-be'].command).toEqual([
-      ...['bash', '/opt/starrocks/run/bin/with-names.sh', '192.168.1.50 namenode.internal', 'fe80::1 nn6', '--'],
-      ...['bash', '/opt/starrocks/run/bin/be-entrypoint.sh'],
+      'bash',
+      '/opt/starrocks/run/bin/with-names.sh',
+      '192.168.1.50 namenode.internal',
+      'fe80::1 nn6',
+      '--',
+      'bash',
+      '/opt/starrocks/run/bin/be-entrypoint.sh',
     ]);
     const script = clusterJson.hosts[3]?.files.find(({ path }) => path === 'run/bin/with-names.sh');
     expect(script).toMatchObject({ mode: '0755', service: 'starrocks-be' });

@@ -15,7 +15,8 @@ describe('a registry', () => {
   it('has all images under their usual names, but those with a name of their own', () => {
     const { names, login } = imagesOf('{ registry: "harbor.internal/hub", be: "other:5000/be:3.3.18" }');
     expect(names.map(name => name.replace(/:[^:/]*$/, ''))).toEqual([
-      ...['harbor.internal/hub/starrocks/fe-ubuntu', 'other:5000/be'],
+      'harbor.internal/hub/starrocks/fe-ubuntu',
+      'other:5000/be',
       ...['prom/prometheus', 'prom/alertmanager', 'grafana/grafana'].map(name => `harbor.internal/hub/${name}`),
     ]);
     expect(login).toBeUndefined();

@@ -107,10 +107,23 @@ describe.skipIf(!RELEASE_SERIES.some(series => series.java === major))(`the Java
   });
 
   it.each([
-    ...['-XX:+CMSClassUnloadingEnabled', '-XX:MaxPermSize=1g', '-XX:+UseParNewGC', '-XX:+PrintGCDateStamps', '-d64'],
-    ...['-XX:UseG1GC', '-XX:+MaxGCPauseMillis=2', '-XX:G1NewSizePercent=5', '-XX:MaxGCPauseMillis=2ms', '-Xss2MB'],
-    ...['-Djava.ext.dirs=/tmp', '-Xbootclasspath/p:/tmp/a.jar', '-XX:+NoSuchOption'],
-    ...['-XX:+UseStringDeduplication', '-XX:MaxMetaspaceSize=1g', '-XX:+PrintGCDetails', '-XX:SurvivorRatio=8'],
+    '-XX:+CMSClassUnloadingEnabled',
+    '-XX:MaxPermSize=1g',
+    '-XX:+UseParNewGC',
+    '-XX:+PrintGCDateStamps',
+    '-d64',
+    '-XX:UseG1GC',
+    '-XX:+MaxGCPauseMillis=2',
+    '-XX:G1NewSizePercent=5',
+    '-XX:MaxGCPauseMillis=2ms',
+    '-Xss2MB',
+    '-Djava.ext.dirs=/tmp',
+    '-Xbootclasspath/p:/tmp/a.jar',
+    '-XX:+NoSuchOption',
+    '-XX:+UseStringDeduplication',
+    '-XX:MaxMetaspaceSize=1g',
+    '-XX:+PrintGCDetails',
+    '-XX:SurvivorRatio=8',
   ])('takes or refuses %s as we say', option => {
     expect(jvmOptionProblems([option], major).length).toBe(java(option).status === 0 ? 0 : 1);
   });

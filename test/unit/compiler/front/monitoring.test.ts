@@ -21,7 +21,9 @@ describe('monitoring', () => {
       grafana: 'grafana/grafana:13.3.3',
     });
     expect(watched?.hosts.map(({ monitoring }) => monitoring)).toEqual([
-      ...[null, null, null],
+      null,
+      null,
+      null,
       {
         ports: { prometheus: 9090, alertmanager: 9093, grafana: 3000 },
         retention: '15d',

@@ -14,8 +14,10 @@ const proxy = { address: null, port: 3306, http_port: 8080, hosts: ['192.168.1.1
 describe('clients', () => {
   it('needs the addresses of hosts, which may carry nothing else', () => {
     expect(proxiesOf(`${withHost('be: none')}clients: { hosts: [192.168.1.12, 192.168.1.13] }\n`)).toEqual([
-      ...[null, null],
-      ...[proxy, proxy],
+      null,
+      null,
+      proxy,
+      proxy,
     ]);
   });
 

@@ -18,7 +18,12 @@ const plainHost = (address: string) => ({
   resources: { memory: null, memory_nodes: null, fe_heap: null, fe_cpus: null, be_cpus: null },
   ulimits: { nofile: 655350, nproc: 65535, core: null, memlock: null, stack: null },
   folders: { fe_meta: null, fe_log: null, be_log: null, be_spill: null },
-  ...{ fe_java_options: null, be_java_options: null, fe_env: {}, be_env: {}, extra_hosts: {}, run_as: null },
+  fe_java_options: null,
+  be_java_options: null,
+  fe_env: {},
+  be_env: {},
+  extra_hosts: {},
+  run_as: null,
   root_disk: false,
   fe: {
     role: 'follower',
@@ -26,7 +31,8 @@ const plainHost = (address: string) => ({
     container_memory: 0,
     conf: {},
     conf_ports: {},
-    ...{ files: [], secrets: {} },
+    files: [],
+    secrets: {},
   },
   be: [
     {
@@ -40,7 +46,8 @@ const plainHost = (address: string) => ({
       memory_nodes: null,
       conf_ports: {},
       folders: { log: null, spill: null },
-      ...{ files: [], secrets: {} },
+      files: [],
+      secrets: {},
     },
   ],
   monitoring: null,
@@ -218,7 +225,8 @@ describe('values of the whole cluster', () => {
 
   it('needs one line for a user of its own, who always has a password', () => {
     expect(clusterOf(withVersion('3.3.18, user: starrocks_ha'))).toMatchObject({
-      ...{ user: 'starrocks_ha', password_env: 'STARROCKS_PASSWORD' },
+      user: 'starrocks_ha',
+      password_env: 'STARROCKS_PASSWORD',
     });
     expect(clusterOf(withVersion('3.3.18, user: starrocks_ha, password: HA_PASSWORD')).password_env).toBe(
       'HA_PASSWORD',

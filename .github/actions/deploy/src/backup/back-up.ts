@@ -125,7 +125,11 @@ async function beginBackup(
   const saveMetadata = await beginMetadataBackup(run, name);
   if (earlier === null) await saveDefinitions(run, name);
   const copier = new BackupCopier(task.databases, note, {
-    ...{ sql, bucket, repository, pace, signal: options.signal },
+    sql,
+    bucket,
+    repository,
+    pace,
+    signal: options.signal,
     doing: what => run.doing(what),
     underLock: work => run.underLock(work),
   });

@@ -201,7 +201,10 @@ export class BucketRun {
   restoreContext(repository: string): RestoreContext {
     const { connected, options, pace } = this;
     return {
-      ...{ repository, pace, sql: connected.sql, signal: options.signal },
+      repository,
+      pace,
+      sql: connected.sql,
+      signal: options.signal,
       // By default StarRocks asks for three replicas, even if there are fewer BEs.
       replicas: Math.max(1, Math.min(options.desired.cluster.default_replication_num, this.storingBackendCount)),
       doing: what => this.doing(what),

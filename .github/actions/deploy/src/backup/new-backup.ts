@@ -60,8 +60,13 @@ export async function finalizeBackup(
   const objects = (await bucket.objects(`${name}/`)).filter(one => !WRITTEN_LATER.includes(one.name) && one.size > 0);
   const { cluster } = run.options.desired.cluster;
   await bucket.writeManifest({
-    ...{ format: MANIFEST_FORMAT, cluster, cluster_id: run.clusterId, release: run.release, ...about },
-    ...{ databases: Object.fromEntries(databases), objects },
+    format: MANIFEST_FORMAT,
+    cluster,
+    cluster_id: run.clusterId,
+    release: run.release,
+    ...about,
+    databases: Object.fromEntries(databases),
+    objects,
   });
   const found = (await run.backups()).find(one => one.name === name && one.cluster_id === run.clusterId);
   if (found === undefined) {

@@ -58,7 +58,8 @@ async function restoreSample(run: BucketRun, backup: BackupManifest, repository:
   if (samples[0] === undefined || copied === undefined) throw nothingToCompareError(name);
   const { database: from } = samples[0];
   const tables = samples.map(({ table, partition }) => ({
-    ...{ from: table, to: table },
+    from: table,
+    to: table,
     ...(partition !== null && { partition }),
   }));
   await checkBeforeRestore(run, backup, [{ from, tables }]);

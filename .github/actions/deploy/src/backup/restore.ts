@@ -118,7 +118,9 @@ async function restoreAll(
   if (failed.length === 0 && provesBackup(all)) await recordRestoreAsProof(run, backup, all);
   if (failed.length > 0 && part.kind !== 'all') return;
   const back = {
-    ...{ part, plans: steps.map(({ plan }) => plan), failed: [...failed, ...databasesWithoutSnapshot(backup, kept)] },
+    part,
+    plans: steps.map(({ plan }) => plan),
+    failed: [...failed, ...databasesWithoutSnapshot(backup, kept)],
     isResumed: steps.some(({ isBegun }) => isBegun),
   };
   await run.runSteps([back], 'E_RESTORE', async () => {

@@ -88,7 +88,9 @@ export async function followLogs(options: FollowOptions): Promise<number> {
 const declaredLogs = (machines: readonly TargetMachine[]): LogSource[] =>
   machines.flatMap(machine =>
     (machine.host === null ? [] : allServicesOf(machine.host)).map(({ name }) => ({
-      ...{ machine, name, command: logOf(name) },
+      machine,
+      name,
+      command: logOf(name),
     })),
   );
 

@@ -29,7 +29,9 @@ export function withChangedPorts(
 ): RewrittenClusterFile {
   const { text: next, unplaced } = rewritePorts(formatUnchecked(text), wanted);
   const { clusterJson, diagnostics } = compile({
-    ...{ file: 'cluster.yaml', text: next, previous: JSON.stringify(before) },
+    file: 'cluster.yaml',
+    text: next,
+    previous: JSON.stringify(before),
     ...(conf === undefined ? {} : { conf }),
   });
   const placed = {

@@ -8,7 +8,11 @@ import { type Condition, evaluateCondition, refusalsOfResults } from './conditio
 
 /** If a machine belongs to another cluster, all its other problems are about that cluster. */
 export const NOT_IN_OTHER_CLUSTER: Condition = {
-  ...{ name: 'belongs to no other cluster', on: 'all', before: 'anything', refuses: 'E_OTHER_CLUSTER', asks: null },
+  name: 'belongs to no other cluster',
+  on: 'all',
+  before: 'anything',
+  refuses: 'E_OTHER_CLUSTER',
+  asks: null,
   wrong: ({ host, machine, fleet: { desired } }) => {
     const other = markerOfOtherCluster(machine, desired);
     const of = other && `the cluster ${other.cluster} (${other.repository || 'no repository'})`;
@@ -40,7 +44,10 @@ export function otherClusterProblems(desired: ClusterJson, { hosts }: World): Pr
 }
 
 export const HAS_ROOT_RIGHTS: Condition = {
-  ...{ name: 'root, or sudo without a password', on: 'nodes', before: 'anything', refuses: 'E_NOT_ROOT' },
+  name: 'root, or sudo without a password',
+  on: 'nodes',
+  before: 'anything',
+  refuses: 'E_NOT_ROOT',
   asks: { sudo: 'may_sudo' },
   // Any user with enough rights passes, such as the owner of a sandbox.
   wrong: ({ host, machine }) => lacksRoot(host, machine) && `${host.ssh.user} is not root on ${host.address}.`,
@@ -58,7 +65,11 @@ export const ACCESS_CONDITIONS: readonly Condition[] = [
   NOT_IN_OTHER_CLUSTER,
   HAS_ROOT_RIGHTS,
   {
-    ...{ name: 'no other StarRocks', on: 'nodes', before: 'anything', refuses: 'E_FOREIGN_STARROCKS', asks: null },
+    name: 'no other StarRocks',
+    on: 'nodes',
+    before: 'anything',
+    refuses: 'E_FOREIGN_STARROCKS',
+    asks: null,
     wrong: ({ host, machine: { strangers } }) =>
       strangers.length > 0 && `${host.address} has StarRocks that this tool did not start: ${strangers.join(', ')}.`,
     why: 'A deploy would start a second one beside it.',
@@ -68,7 +79,11 @@ export const ACCESS_CONDITIONS: readonly Condition[] = [
     },
   },
   {
-    ...{ name: 'nobody else deploys', on: 'all', before: null, refuses: null, asks: null },
+    name: 'nobody else deploys',
+    on: 'all',
+    before: null,
+    refuses: null,
+    asks: null,
     wrong: ({ host, machine: { lock } }) => lock !== null && `${lock.run} holds the lock of ${host.address}.`,
     why: 'A deploy waits until it ends.',
     fix: { todo: 'If that run is gone, free its lock from here: `npm run repair -- unlock`', command: '' },

@@ -41,7 +41,10 @@ export const CLOCK_FIX: Fix = {
 };
 
 export const CLOCK_AGREES: Condition = {
-  ...{ name: 'clock agrees with this one', on: 'all', before: 'anything', asks: null },
+  name: 'clock agrees with this one',
+  on: 'all',
+  before: 'anything',
+  asks: null,
   refuses: ({ host }) => (host.fe === null ? null : 'E_CLOCK'),
   wrong: ({ host: { address }, fleet }) => {
     const away = clockOffsetFromFrontends(address, fleet);
@@ -55,7 +58,10 @@ export const CLOCK_AGREES: Condition = {
 
 export const CLOCK_CONDITIONS: readonly Condition[] = [
   conditionFromFacts({
-    ...{ name: 'clock is synchronised', on: 'all', before: 'add', refuses: null },
+    name: 'clock is synchronised',
+    on: 'all',
+    before: 'add',
+    refuses: null,
     asks: { clock_synchronised: 'synchronised' },
     wrong: ({ clock_synchronised: seen }, { host }) =>
       seen === 'no' && `No NTP client keeps the clock of ${host.address} right.`,

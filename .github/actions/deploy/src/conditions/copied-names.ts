@@ -42,12 +42,19 @@ others=$(awk -v names=" $names " '{ for (i = 2; i <= NF && $i !~ /^#/; i++) if (
 
 const renew = ({ path, names }: OldCopy): MachineChange =>
   commandChange(
-    ...['sh', '-c', REPLACE_LINES, 'sh', path, names.map(({ name }) => name).join(' ')],
+    'sh',
+    '-c',
+    REPLACE_LINES,
+    'sh',
+    path,
+    names.map(({ name }) => name).join(' '),
     ...names.map(({ name, address }) => `${address} ${name}`),
   );
 
 export const CONTAINER_HOSTS_CURRENT = conditionFromFacts({
-  ...{ name: 'names in running containers', on: 'named', before: 'change' },
+  name: 'names in running containers',
+  on: 'named',
+  before: 'change',
   // Refuses only if a new machine could not join. Otherwise this deploy may be the one that brings a node back.
   refuses: examined =>
     oldNames(examined).some(name => examined.fleet.machines.get(name)?.containers.length === 0) ? 'E_NAMES' : null,

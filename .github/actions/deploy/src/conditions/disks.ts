@@ -56,7 +56,11 @@ const isCache = ({ fleet, machine }: MachineEvidence, { free, total }: Disk): bo
   Object.values(machine.be).some(data => data?.storage === 'whole');
 
 export const META_DISK_HAS_SPACE: Condition = {
-  ...{ name: 'disk of the FE metadata', on: 'fe', before: 'start', refuses: 'E_DISK_FULL', asks: null },
+  name: 'disk of the FE metadata',
+  on: 'fe',
+  before: 'start',
+  refuses: 'E_DISK_FULL',
+  asks: null,
   wrong: examined => describeFullDisk(examined, 'meta', MIN_META_FREE_BYTES),
   why: `An FE does not start with less than ${formatGigabytes(MIN_META_FREE_BYTES)} for its metadata, and a leader without space stops the cluster.`,
   fix: ({ host }) => ({
@@ -66,7 +70,11 @@ export const META_DISK_HAS_SPACE: Condition = {
 };
 
 export const STORAGE_DISKS_HAVE_SPACE: Condition = {
-  ...{ name: 'disks of the BE storage', on: 'be', before: null, refuses: null, asks: null },
+  name: 'disks of the BE storage',
+  on: 'be',
+  before: null,
+  refuses: null,
+  asks: null,
   wrong: examined => describeFullDisk(examined, 'storage', MIN_STORAGE_FREE_BYTES),
   why: 'A BE with a full disk loads no more data.',
   fix: {
@@ -103,17 +111,29 @@ const MOUNT = {
 
 export const DISK_CONDITIONS: readonly Condition[] = [
   {
-    ...{ name: 'disk of deploy_dir is mounted', on: 'all', before: 'change', refuses: 'E_NOT_MOUNTED', asks: null },
+    name: 'disk of deploy_dir is mounted',
+    on: 'all',
+    before: 'change',
+    refuses: 'E_NOT_MOUNTED',
+    asks: null,
     wrong: examined => unmounted(examined, path => path === examined.host.deploy_dir),
     ...MOUNT,
   },
   {
-    ...{ name: 'disks for data are mounted', on: 'nodes', before: 'start', refuses: 'E_NOT_MOUNTED', asks: null },
+    name: 'disks for data are mounted',
+    on: 'nodes',
+    before: 'start',
+    refuses: 'E_NOT_MOUNTED',
+    asks: null,
     wrong: examined => unmounted(examined, path => !path.startsWith(examined.host.deploy_dir)),
     ...MOUNT,
   },
   {
-    ...{ name: 'deploy_dir can be written', on: 'all', before: 'change', refuses: 'E_READ_ONLY', asks: null },
+    name: 'deploy_dir can be written',
+    on: 'all',
+    before: 'change',
+    refuses: 'E_READ_ONLY',
+    asks: null,
     wrong: examined => {
       const { host, machine } = examined;
       const folders = unwritableFolders(examined, 'forbidden');
@@ -125,7 +145,10 @@ export const DISK_CONDITIONS: readonly Condition[] = [
       safeFix('Log in as root, or set `ssh: { sudo: true }`', [commandChange('install', '-d', '-o', ssh.user, folder)]),
   },
   conditionFromFacts({
-    ...{ name: 'deploy_dir allows programs', on: 'all', before: null, refuses: null },
+    name: 'deploy_dir allows programs',
+    on: 'all',
+    before: null,
+    refuses: null,
     asks: { mount_options: 'options_of "$2"' },
     wrong: ({ mount_options: options }, { host }) =>
       options.split(',').includes('noexec') &&
@@ -139,7 +162,10 @@ export const DISK_CONDITIONS: readonly Condition[] = [
   META_DISK_HAS_SPACE,
   STORAGE_DISKS_HAVE_SPACE,
   conditionFromFacts({
-    ...{ name: 'data is not on a small root disk', on: 'be', before: null, refuses: null },
+    name: 'data is not on a small root disk',
+    on: 'be',
+    before: null,
+    refuses: null,
     asks: { data_disks: LIST_DISKS_COMMAND },
     wrong: ({ data_disks }, { host, machine }) => {
       const own = machine.disks.find(({ path, mount }) => mount === '/' && foldersOf(host, 'storage').includes(path));
@@ -155,7 +181,10 @@ export const DISK_CONDITIONS: readonly Condition[] = [
     },
   }),
   conditionFromFacts({
-    ...{ name: 'inodes', on: 'all', before: 'start', refuses: null },
+    name: 'inodes',
+    on: 'all',
+    before: 'start',
+    refuses: null,
     asks: { inodes_free: 'column -Pi "$(existing "$2")"' },
     wrong: checkNumericFact('inodes_free', (free, { host }) => {
       // Some file systems have no fixed number, and show 0.
@@ -169,7 +198,11 @@ export const DISK_CONDITIONS: readonly Condition[] = [
     }),
   }),
   {
-    ...{ name: 'file system is mounted read-write', on: 'all', before: 'change', refuses: 'E_READ_ONLY', asks: null },
+    name: 'file system is mounted read-write',
+    on: 'all',
+    before: 'change',
+    refuses: 'E_READ_ONLY',
+    asks: null,
     wrong: examined => {
       const folders = unwritableFolders(examined, 'read-only');
       return folders !== '' && `${folders} on ${examined.host.address} is on a file system that is mounted read-only.`;
@@ -181,7 +214,10 @@ export const DISK_CONDITIONS: readonly Condition[] = [
     }),
   },
   conditionFromFacts({
-    ...{ name: 'file system', on: 'be', before: null, refuses: null },
+    name: 'file system',
+    on: 'be',
+    before: null,
+    refuses: null,
     asks: { file_system: `timeout 3 stat -f -c %T "$(existing "$2")"` },
     wrong: ({ file_system: type }, { host }) =>
       !/^(ext2\/ext3|ext4|xfs)$/.test(type) && `${host.deploy_dir} on ${host.address} is on ${type}.`,

@@ -40,7 +40,11 @@ const LIVE_RESTORE: readonly MachineChange[] = [
 ];
 
 export const DOCKER_WORKS: Condition = {
-  ...{ name: 'Docker Engine', on: 'all', before: 'anything', refuses: 'E_DOCKER', asks: null },
+  name: 'Docker Engine',
+  on: 'all',
+  before: 'anything',
+  refuses: 'E_DOCKER',
+  asks: null,
   wrong: ({ host, machine: { docker } }) =>
     !docker.known && `Docker cannot be used on ${host.address}: ${docker.reason}.`,
   why: 'Without it, containers can be neither seen nor started.',
@@ -56,7 +60,10 @@ const wantedFiles = ({ files }: MachineEvidence): number =>
   Number(/^NOFILE=(\d+)$/m.exec(files?.get('.env')?.toString() ?? '')?.[1] ?? 655_350);
 
 export const DOCKER_ALLOWS_ULIMITS = conditionFromFacts({
-  ...{ name: 'limits that Docker may give', on: 'nodes', before: 'add', refuses: null },
+  name: 'limits that Docker may give',
+  on: 'nodes',
+  before: 'add',
+  refuses: null,
   asks: {
     docker_nofile: `awk '/^Max open files/ { print $5 }' "/proc/$(running dockerd)/limits" 2>/dev/null`,
     docker_caps: `sed -n 's/^CapEff:[[:space:]]*//p' "/proc/$(running dockerd)/status" 2>/dev/null`,
@@ -76,7 +83,10 @@ export const DOCKER_ALLOWS_ULIMITS = conditionFromFacts({
 });
 
 export const DOCKER_HAS_SPACE = conditionFromFacts({
-  ...{ name: 'space for images', on: 'all', before: 'add', refuses: null },
+  name: 'space for images',
+  on: 'all',
+  before: 'add',
+  refuses: null,
   asks: { docker_root_free_kib: 'free_for_docker' },
   wrong: checkNumericFact(
     'docker_root_free_kib',
@@ -94,7 +104,11 @@ export const DOCKER_HAS_SPACE = conditionFromFacts({
 export const DOCKER_CONDITIONS: readonly Condition[] = [
   DOCKER_WORKS,
   {
-    ...{ name: 'Compose v2', on: 'all', before: 'anything', refuses: 'E_DOCKER', asks: null },
+    name: 'Compose v2',
+    on: 'all',
+    before: 'anything',
+    refuses: 'E_DOCKER',
+    asks: null,
     wrong: ({ host, machine: { docker } }) =>
       docker.known
         ? /^v?[01]\./.test(docker.value.compose) && `Compose on ${host.address} is ${docker.value.compose}.`
@@ -103,7 +117,10 @@ export const DOCKER_CONDITIONS: readonly Condition[] = [
     fix: updateCompose,
   },
   conditionFromFacts({
-    ...{ name: 'Docker starts at boot', on: 'all', before: 'reboot', refuses: null },
+    name: 'Docker starts at boot',
+    on: 'all',
+    before: 'reboot',
+    refuses: null,
     asks: { docker_restarts_at_boot: 'timeout 3 systemctl is-enabled docker 2>/dev/null' },
     wrong: ({ docker_restarts_at_boot: seen }, { host }) =>
       seen === '' ? null : seen !== 'enabled' && `Docker on ${host.address} does not start at boot (${seen}).`,
@@ -111,7 +128,10 @@ export const DOCKER_CONDITIONS: readonly Condition[] = [
     fix: safeFix('Let Docker start at boot', [commandChange('systemctl', 'enable', 'docker')]),
   }),
   conditionFromFacts({
-    ...{ name: 'containers outlive Docker', on: 'nodes', before: null, refuses: null },
+    name: 'containers outlive Docker',
+    on: 'nodes',
+    before: null,
+    refuses: null,
     asks: { live_restore: `ask info --format '{{.LiveRestoreEnabled}}'` },
     wrong: ({ live_restore: seen }, { host }) =>
       seen === '' ? null : seen !== 'true' && `Containers on ${host.address} stop with Docker.`,
@@ -134,7 +154,11 @@ export const DOCKER_CONDITIONS: readonly Condition[] = [
   }),
   DOCKER_ALLOWS_ULIMITS,
   {
-    ...{ name: 'images', on: 'all', before: null, refuses: null, asks: null },
+    name: 'images',
+    on: 'all',
+    before: null,
+    refuses: null,
+    asks: null,
     wrong: ({ host, machine }) => {
       const images = new Set(allServicesOf(host).map(({ image }) => image));
       const absent = [...images].filter(image => (machine.images[image] ?? null) === null);
@@ -148,7 +172,10 @@ export const DOCKER_CONDITIONS: readonly Condition[] = [
   },
   DOCKER_HAS_SPACE,
   conditionFromFacts({
-    ...{ name: 'programs that a deploy uses', on: 'all', before: 'start', refuses: 'E_TOOLS' },
+    name: 'programs that a deploy uses',
+    on: 'all',
+    before: 'start',
+    refuses: 'E_TOOLS',
     asks: { missing_tools: 'missing' },
     wrong: ({ missing_tools: missing }, { host }) =>
       missing !== '' && `${host.address} has no ${missing.trim().split(' ').join(', no ')}.`,

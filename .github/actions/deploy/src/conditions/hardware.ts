@@ -17,7 +17,11 @@ const LOWER_MEMORY_HINT =
   'Set `resources: { memory: … }` for this host to what the machine has, or lower `fe_heap` and `mem_limit`';
 
 export const HAS_ENOUGH_MEMORY: Condition = {
-  ...{ name: 'memory for FEs and BEs', on: 'nodes', before: 'anything', refuses: 'E_MEMORY', asks: null },
+  name: 'memory for FEs and BEs',
+  on: 'nodes',
+  before: 'anything',
+  refuses: 'E_MEMORY',
+  asks: null,
   wrong: ({ host, machine: { memory } }) => {
     const needed = neededMemory(host, memory);
     const seen = `FE heap and BE mem_limit of ${host.address} need ${gib(needed)} and the machine has ${gib(memory)}.`;
@@ -28,7 +32,10 @@ export const HAS_ENOUGH_MEMORY: Condition = {
 };
 
 export const HAS_AVX2 = conditionFromFacts({
-  ...{ name: 'AVX2', on: 'be', before: 'add', refuses: 'E_NO_AVX2' },
+  name: 'AVX2',
+  on: 'be',
+  before: 'add',
+  refuses: 'E_NO_AVX2',
   // Other processors have none, and their StarRocks images need none.
   asks: {
     avx2: 'if [ "$(uname -m)" != x86_64 ]; then echo -; elif grep -qw avx2 /proc/cpuinfo; then echo yes; else echo no; fi',
@@ -66,7 +73,10 @@ function outsideNodes(host: CompiledHost, sizes: string): string | false {
 }
 
 const NUMA = conditionFromFacts({
-  ...{ name: 'memory of NUMA nodes', on: 'nodes', before: 'start', refuses: 'E_MEMORY' },
+  name: 'memory of NUMA nodes',
+  on: 'nodes',
+  before: 'start',
+  refuses: 'E_MEMORY',
   asks: {
     numa_kib: `cat /sys/devices/system/node/node*/meminfo 2>/dev/null | awk '$3 == "MemTotal:" { printf "%s %s ", $2, $4 }'`,
   },
@@ -79,7 +89,10 @@ export const HARDWARE_CONDITIONS: readonly Condition[] = [
   NUMA,
   HAS_AVX2,
   conditionFromFacts({
-    ...{ name: 'processors', on: 'nodes', before: null, refuses: null },
+    name: 'processors',
+    on: 'nodes',
+    before: null,
+    refuses: null,
     asks: { cpus: `grep -c '^processor' /proc/cpuinfo` },
     wrong: checkNumericFact('cpus', (cpus, { host }) => cpus < 4 && `${host.address} has ${cpus} processors.`),
     why: 'StarRocks wants 8 for an FE and 16 for a BE.',
@@ -87,13 +100,20 @@ export const HARDWARE_CONDITIONS: readonly Condition[] = [
   }),
   HAS_ENOUGH_MEMORY,
   {
-    ...{ name: 'memory', on: 'nodes', before: null, refuses: null, asks: null },
+    name: 'memory',
+    on: 'nodes',
+    before: null,
+    refuses: null,
+    asks: null,
     wrong: ({ host, machine: { memory } }) => memory < 8 * 2 ** 30 && `${host.address} has ${gib(memory)} of memory.`,
     why: 'StarRocks wants 16 GB for an FE and 64 GB for a BE.',
     fix: { todo: 'Use a larger machine, if nodes are killed', command: 'free -h' },
   },
   conditionFromFacts({
-    ...{ name: 'memory kills', on: 'all', before: 'add', refuses: null },
+    name: 'memory kills',
+    on: 'all',
+    before: 'add',
+    refuses: null,
     asks: { last_oom_kill: 'kills | tail -n 1' },
     wrong: ({ last_oom_kill: last }, { host }) =>
       last !== '' && `The kernel of ${host.address} killed processes to free memory, at last: ${last}.`,

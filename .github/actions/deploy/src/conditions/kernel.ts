@@ -18,7 +18,11 @@ type Range = readonly [least: number, most: number];
 function sysctlCondition(sysctl: string, on: Condition['on'], [least, most]: Range, why: string): Condition {
   const fact = (sysctl.split('.').at(-1) ?? '').replace('-', '_');
   return conditionFromFacts({
-    ...{ name: sysctl, on, before: null, refuses: null, why },
+    name: sysctl,
+    on,
+    before: null,
+    refuses: null,
+    why,
     asks: { [fact]: readSysctlCommand(sysctl) },
     wrong: checkNumericFact(
       fact,
@@ -33,7 +37,10 @@ const { POSITIVE_INFINITY: ANY } = Number;
 /** The values come from StarRocks' environment_configurations.md. */
 export const KERNEL_CONDITIONS: readonly Condition[] = [
   conditionFromFacts({
-    ...{ name: 'swap is off', on: 'nodes', before: 'add', refuses: null },
+    name: 'swap is off',
+    on: 'nodes',
+    before: 'add',
+    refuses: null,
     asks: { swap_kib: `awk 'NR > 1 { sum += $3 } END { print sum + 0 }' /proc/swaps 2>/dev/null` },
     wrong: checkNumericFact(
       'swap_kib',
@@ -64,7 +71,10 @@ export const KERNEL_CONDITIONS: readonly Condition[] = [
     before: 'add',
   },
   conditionFromFacts({
-    ...{ name: 'transparent huge pages', on: 'nodes', before: 'add', refuses: null },
+    name: 'transparent huge pages',
+    on: 'nodes',
+    before: 'add',
+    refuses: null,
     asks: { huge_pages: `value ${HUGE_PAGES_FILE}` },
     wrong: ({ huge_pages: seen }, { host }) =>
       seen.includes('[always]') && `Transparent huge pages are set to always on ${host.address}.`,
@@ -88,7 +98,10 @@ export const KERNEL_CONDITIONS: readonly Condition[] = [
     name: 'open files',
   },
   conditionFromFacts({
-    ...{ name: 'SELinux', on: 'all', before: null, refuses: null },
+    name: 'SELinux',
+    on: 'all',
+    before: null,
+    refuses: null,
     asks: { selinux: 'timeout 3 getenforce 2>/dev/null || echo absent' },
     wrong: ({ selinux: mode }, { host }) => /enforcing/i.test(mode) && `SELinux is enforcing on ${host.address}.`,
     why: 'Containers can only write folders with the label container_file_t.',

@@ -71,7 +71,9 @@ const factsOf = ({ answer }: MachineEvidence) => answer?.machine ?? {};
 
 /** StarRocks calls the nodes of such a cluster by the names of their machines (FQDN mode). */
 export const HOST_NAMES_RESOLVE = conditionFromFacts({
-  ...{ name: 'names of the machines', on: 'named', before: 'start' },
+  name: 'names of the machines',
+  on: 'named',
+  before: 'start',
   refuses: examined => (firstNameFault(factsOf(examined), examined)?.stops ? 'E_NAMES' : null),
   asks: NAME_LOOKUPS_FACT,
   wrong: (_, examined) => firstNameFault(factsOf(examined), examined)?.says ?? false,

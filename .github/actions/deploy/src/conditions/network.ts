@@ -42,7 +42,10 @@ export const SSH_FORWARDING_FIX = {
 };
 
 export const SSH_FORWARDS_PORTS: Condition = {
-  ...{ name: 'SSH server forwards ports', on: 'all', before: 'anything', refuses: 'E_SSH_CHANNEL' },
+  name: 'SSH server forwards ports',
+  on: 'all',
+  before: 'anything',
+  refuses: 'E_SSH_CHANNEL',
   // The runner tests the forwarding itself, and supplies the fact `forwards`.
   asks: {},
   wrong: ({ host, answer }) => {
@@ -56,13 +59,18 @@ export const SSH_FORWARDS_PORTS: Condition = {
 /** Returns the error for a run that notices the missing forwarding only when it needs a port. */
 export const noForwardingError = (address: string): DeployError =>
   new DeployError({
-    ...{ code: 'E_SSH_CHANNEL', host: address, step: 'connect' },
+    code: 'E_SSH_CHANNEL',
+    host: address,
+    step: 'connect',
     message: `${forwardsNothing(address)} ${SSH_FORWARDS_PORTS.why}`,
     hint: fixText(SSH_FORWARDING_FIX),
   });
 
 export const REVERSE_LOOKUP_ANSWERS = conditionFromFacts({
-  ...{ name: 'reverse look-up of its own address', on: 'fe', before: 'start', refuses: null },
+  name: 'reverse look-up of its own address',
+  on: 'fe',
+  before: 'start',
+  refuses: null,
   asks: { reverse_lookup: 'found "reverse $1 -"; echo "$answer"' },
   wrong: ({ reverse_lookup: seen }, { host }) =>
     // In a cluster with host names, the start script writes the name itself.
@@ -89,7 +97,10 @@ export const NETWORK_CONDITIONS: readonly Condition[] = [
   HAPROXY_REACHES_FRONTENDS,
   VIRTUAL_IP_IS_FREE,
   conditionFromFacts({
-    ...{ name: 'firewall', on: 'all', before: null, refuses: null },
+    name: 'firewall',
+    on: 'all',
+    before: null,
+    refuses: null,
     asks: {
       firewall:
         'for one in firewalld ufw; do timeout 3 systemctl is-active --quiet "$one" 2>/dev/null && printf "%s " "$one"; done',

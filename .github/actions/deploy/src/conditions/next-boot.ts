@@ -33,7 +33,10 @@ function breaks({ name, value }: LateSetting, examined: MachineEvidence): boolea
 }
 
 const SETTINGS_STAY = conditionFromFacts({
-  ...{ name: 'settings outlast the next boot', on: 'all', before: 'add', refuses: null },
+  name: 'settings outlast the next boot',
+  on: 'all',
+  before: 'add',
+  refuses: null,
   asks: { late_settings: `late_settings ${SYSCTL_FILE}` },
   wrong: ({ late_settings }, examined) => {
     const undone = lateSettings(late_settings)
@@ -61,7 +64,10 @@ export const addToEtcHosts = (examined: MachineEvidence, lines: readonly string[
 const passingLines = (said = ''): string[] => said.split(';').filter(line => line !== '');
 
 const NAMES_STAY = conditionFromFacts({
-  ...{ name: 'names outlast the next boot', on: 'all', before: 'reboot', refuses: null },
+  name: 'names outlast the next boot',
+  on: 'all',
+  before: 'reboot',
+  refuses: null,
   asks: { passing_lines: 'passing_lines "$3"' },
   wrong: ({ passing_lines }, { host }) => {
     const names = passingLines(passing_lines).map(line => line.split(' ')[1]);

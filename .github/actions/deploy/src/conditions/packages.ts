@@ -50,10 +50,15 @@ function repository(system: string): MachineChange[] {
   if (suite !== undefined) {
     const key = '/etc/apt/keyrings/docker.asc';
     const source = [
-      ...['Types: deb', `URIs: ${REPOSITORY}/debian`, `Suites: ${suite}`, 'Components: stable', `Signed-By: ${key}`],
+      'Types: deb',
+      `URIs: ${REPOSITORY}/debian`,
+      `Suites: ${suite}`,
+      'Components: stable',
+      `Signed-By: ${key}`,
     ];
     return [
-      ...[UPDATE, commandChange('apt-get', 'install', '-y', 'ca-certificates', 'curl')],
+      UPDATE,
+      commandChange('apt-get', 'install', '-y', 'ca-certificates', 'curl'),
       commandChange('install', '-d', '/etc/apt/keyrings'),
       commandChange('curl', '-fsSL', '-o', key, `${REPOSITORY}/debian/gpg`),
       { kind: 'write', path: '/etc/apt/sources.list.d/docker.sources', lines: source },

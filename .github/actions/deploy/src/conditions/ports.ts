@@ -44,12 +44,16 @@ function otherPortAdvice({ service, name }: Taken, { machine, fleet: { desired, 
 }
 
 export const PORTS_ARE_FREE: Condition = {
-  ...{ name: 'ports are free', on: 'all', before: 'anything', asks: null },
+  name: 'ports are free',
+  on: 'all',
+  before: 'anything',
+  asks: null,
   // The cluster works without its tools.
   refuses: examined => (taken(examined).every(({ service }) => 'port' in service) ? null : 'E_PORT_TAKEN'),
   wrong: examined => {
     const [first, ...more] = taken(examined).map(({ service, name, listener: { port, owner } }) => ({
-      ...{ port: `${name} ${port} of ${service.name}`, owner },
+      port: `${name} ${port} of ${service.name}`,
+      owner,
     }));
     const others = more.map(({ port, owner }) => `, ${port} by ${owner}`).join('');
     return first !== undefined && `${first.port} on ${examined.host.address} is in use by ${first.owner}${others}.`;
@@ -80,7 +84,10 @@ function portsInEphemeralRange({ host }: MachineEvidence, range: string, reserve
 export const PORT_CONDITIONS: readonly Condition[] = [
   PORTS_ARE_FREE,
   conditionFromFacts({
-    ...{ name: 'ports are not given to clients', on: 'all', before: 'add', refuses: null },
+    name: 'ports are not given to clients',
+    on: 'all',
+    before: 'add',
+    refuses: null,
     asks: {
       client_ports: readSysctlCommand('net.ipv4.ip_local_port_range'),
       reserved_ports: readSysctlCommand('net.ipv4.ip_local_reserved_ports'),

@@ -150,28 +150,44 @@ export const OPEN_PORTS_FIX: Fix = {
 };
 
 export const REACHES_OTHER_MACHINES: Condition = {
-  ...{ name: 'reaches the other machines', on: 'nodes', before: 'start', refuses: 'E_BLOCKED', asks: {} },
+  name: 'reaches the other machines',
+  on: 'nodes',
+  before: 'start',
+  refuses: 'E_BLOCKED',
+  asks: {},
   wrong: blockedRoutesFrom(routesBetweenNodes),
   why: 'A firewall or a missing route blocks connections that the nodes need.',
   fix: OPEN_PORTS_FIX,
 };
 
 export const PROMETHEUS_REACHES_NODES: Condition = {
-  ...{ name: 'Prometheus reaches the nodes', on: 'all', before: 'change', refuses: null, asks: {} },
+  name: 'Prometheus reaches the nodes',
+  on: 'all',
+  before: 'change',
+  refuses: null,
+  asks: {},
   wrong: blockedRoutesFrom(scrapesBetween),
   why: 'Prometheus there will report these nodes as down.',
   fix: OPEN_PORTS_FIX,
 };
 
 export const HAPROXY_REACHES_FRONTENDS: Condition = {
-  ...{ name: 'HAProxy reaches the FEs', on: 'all', before: 'change', refuses: null, asks: {} },
+  name: 'HAProxy reaches the FEs',
+  on: 'all',
+  before: 'change',
+  refuses: null,
+  asks: {},
   wrong: blockedRoutesFrom(sendsBetween),
   why: 'HAProxy there sends no client to them.',
   fix: OPEN_PORTS_FIX,
 };
 
 export const VIRTUAL_IP_IS_FREE: Condition = {
-  ...{ name: 'address of clients is free', on: 'all', before: 'change', refuses: 'E_ADDRESS_TAKEN', asks: {} },
+  name: 'address of clients is free',
+  on: 'all',
+  before: 'change',
+  refuses: 'E_ADDRESS_TAKEN',
+  asks: {},
   wrong: ({ host, fleet, answer }) => {
     if (answer === undefined) return null;
     const answered = toFreeAddress(fleet).find(

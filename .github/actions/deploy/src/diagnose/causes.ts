@@ -53,7 +53,9 @@ const causeFromCondition = (
   recognise: Symptom,
   cause = condition.why,
 ): KnownCause => ({
-  ...{ code, recognise, cause },
+  code,
+  recognise,
+  cause,
   todo: evidence => {
     const examined = machineEvidenceOf(evidence);
     return examined === null ? 'Run `npm run doctor`.' : fixText(fixOf(condition, examined));

@@ -52,7 +52,11 @@ export function evaluateAllConditions(examined: MachineEvidence): ConditionResul
 }
 
 export const toMachineCheck = (host: string, one: ConditionResult): MachineCheck => ({
-  ...{ host, check: one.name, level: one.level, seen: one.says || one.level, mend: shellText(one) },
+  host,
+  check: one.name,
+  level: one.level,
+  seen: one.says || one.level,
+  mend: shellText(one),
 });
 
 /** Runs all checks for one machine. */

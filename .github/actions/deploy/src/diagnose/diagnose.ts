@@ -57,7 +57,10 @@ export function diagnoseCluster(
 
 const diagnoseRenamedRow = ({ row, nodes, message: cause, hint: todo }: UndeclaredRow): Diagnosis => ({
   node: nodes.length === 1 ? (nodes[0]?.key ?? '') : rowEndpoint(row),
-  ...{ code: 'D_RENAMED', seen: `the row ${rowEndpoint(row)}, Alive=${row.alive}`, cause, todo },
+  code: 'D_RENAMED',
+  seen: `the row ${rowEndpoint(row)}, Alive=${row.alive}`,
+  cause,
+  todo,
 });
 
 /** Codes that only say that a node waits for others. They are left out while another node has a cause of its own. */
@@ -87,7 +90,9 @@ function diagnoseBlockedRoutes(
     const seen = shut.filter(({ from }) => from === node).map(describeBlockedRoute);
     return {
       node,
-      ...{ code: 'D_BLOCKED', cause: REACHES_OTHER_MACHINES.why, todo: fixText(OPEN_PORTS_FIX) },
+      code: 'D_BLOCKED',
+      cause: REACHES_OTHER_MACHINES.why,
+      todo: fixText(OPEN_PORTS_FIX),
       seen: shortenText(seen.join(', '), 300),
     };
   });

@@ -26,7 +26,10 @@ export function newClusterYaml({ name, hosts, version, ssh, deploy_dir }: NewClu
   const policy = hosts.length < 3 ? { default_replication_num: hosts.length } : {};
   const defaults = { ...(ssh && { ssh }), ...(deploy_dir && { deploy_dir }) };
   const text = stringify({
-    ...{ cluster: name, starrocks: { version }, master_host: first, ...policy },
+    cluster: name,
+    starrocks: { version },
+    master_host: first,
+    ...policy,
     ...(Object.keys(defaults).length > 0 && { defaults }),
     hosts,
   });

@@ -81,7 +81,10 @@ export function declaredMachineStates(
     return { node, row: asItAnswers(node, known) };
   });
   return machineStates({
-    ...{ led: v.rows?.leader != null, frontends, thin_tables, silent },
+    led: v.rows?.leader != null,
+    frontends,
+    thin_tables,
+    silent,
     backends: nodes.filter(({ node }) => !isComputeNode(node)).map(({ row }) => row),
     compute_nodes: nodes.filter(({ node }) => isComputeNode(node)).map(({ row }) => row),
     tablets: v.rows === null ? unknown('not asked') : tabletHealthOf(v.rows),

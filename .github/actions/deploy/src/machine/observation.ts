@@ -79,7 +79,8 @@ export function observeArguments(host: CompiledHost, before: CachedMachineFacts)
     ...[...new Set(containers.map(({ image }) => image))].flatMap(image =>
       before.images[image] ? [] : ['image', image],
     ),
-    ...['disk', ...disks],
+    'disk',
+    ...disks,
   ];
 }
 
@@ -118,11 +119,9 @@ export function parseObservation(
   if (unseen.length > 0) throw unreadableDataError(host, [...new Set(unseen)]);
   const adopted = parseAdoptedContainers(text('adopted'), cluster.cluster);
   const inspected = parseInspectedContainers(found('inspected'), adopted, parseImageEnv(text('image-env')), {
-    ...{
-      settled: parseLiveDigestRecords(text('live')),
-      declined: parseLiveDigestRecords(text('declined')),
-      changing: text('changing'),
-    },
+    settled: parseLiveDigestRecords(text('live')),
+    declined: parseLiveDigestRecords(text('declined')),
+    changing: text('changing'),
   });
   const containers = inspected.filter(({ cluster: name }) => name === cluster.cluster);
   const unfit = whyDockerIsUnfit(host, {

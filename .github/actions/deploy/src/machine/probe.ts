@@ -59,8 +59,11 @@ const words = (question: ProbeQuestion): string[] => {
       return ['registry', question.image];
     case 'machine':
       return [
-        ...[question.kind, question.address, question.folder],
-        ...[factsBefore(question.before).join(' '), question.names?.join(' ') ?? ''],
+        question.kind,
+        question.address,
+        question.folder,
+        factsBefore(question.before).join(' '),
+        question.names?.join(' ') ?? '',
       ];
   }
 };

@@ -70,13 +70,19 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
   stage: (_, { digest, files }) => [digest, files.map(file => `${file.sha256}  ${file.path}\n`).join('')],
   pull: ({ image }, _, { cluster }) => [image, String(cluster.timeouts.pull)],
   activate: (operation, host, deployed) => [
-    ...[operation.service, operation.expects ?? '', operation.digest, host.digest, marker(deployed)],
-    ...[dataMounts(host, operation.service).join('\n'), String(gracefulExitSeconds(operation))],
+    operation.service,
+    operation.expects ?? '',
+    operation.digest,
+    host.digest,
+    marker(deployed),
+    dataMounts(host, operation.service).join('\n'),
+    String(gracefulExitSeconds(operation)),
     nodeServicesOf(host).find(({ name }) => name === operation.service)?.memory_nodes ?? '',
     ...pathsOf(host, operation.service),
   ],
   refresh: ({ only }, host, deployed) => [
-    ...[host.digest, marker(deployed)],
+    host.digest,
+    marker(deployed),
     ...(only ?? host.files.map(file => file.path)),
   ],
   writeState: ({ peers }, host) => [copiesOf(host).join('\n'), ...peers],
@@ -91,20 +97,33 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
   ],
   writeBlacklisted: ({ service, frontends }, host) => [stateFolder(host, service), ...frontends],
   copyMetadata: (operation, host) => [
-    ...[feFolder(host, 'meta'), operation.release, operation.expects],
+    feFolder(host, 'meta'),
+    operation.release,
+    operation.expects,
     String(gracefulExitSeconds(operation)),
   ],
   asideMetadata: ({ reason }, host) => [
-    ...[feFolder(host, 'meta'), feFolder(host, 'state-copy')],
+    feFolder(host, 'meta'),
+    feFolder(host, 'state-copy'),
     reason.replace(/[^A-Za-z0-9]+/g, '-').slice(0, 60),
   ],
   adopt: ({ service, container, digest }, host, deployed) => [
-    ...[service, container, digest, host.digest, marker(deployed)],
+    service,
+    container,
+    digest,
+    host.digest,
+    marker(deployed),
     ...pathsOf(host, service),
   ],
   announce: ({ service, expects, started_at, settings }) => [service, expects, started_at, settings.join()],
   settle: ({ service, expects, started_at, digest, path }, host, deployed) => [
-    ...[service, expects, started_at, digest, host.digest, marker(deployed), path],
+    service,
+    expects,
+    started_at,
+    digest,
+    host.digest,
+    marker(deployed),
+    path,
   ],
   decline: ({ service, expects, digest }) => [service, expects, digest],
   limitMemory: ({ service, expects, digest, bytes }, _, deployed) => [
@@ -118,7 +137,9 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
   stop: operation => [operation.service, operation.expects, String(gracefulExitSeconds(operation))],
   removeContainer: ({ service, expects }) => [service, expects],
   retire: ({ service, folders }, host, deployed) => [
-    ...[marker(deployed), stateFolder(host, service), copyOf(host, service)],
+    marker(deployed),
+    stateFolder(host, service),
+    copyOf(host, service),
     ...folders,
   ],
   forgetDisks: ({ service, folders }, host) => {
@@ -128,8 +149,12 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
   },
   copyData: ({ service, tablets, folders }) => [service, SLICE_SECONDS, String(tablets), ...pairsOf(folders)],
   moveData: (operation, _, { cluster }) => [
-    ...[operation.service, SLICE_SECONDS, operation.expects ?? '', String(gracefulExitSeconds(operation))],
-    ...[String(downSeconds(cluster)), ...pairsOf(operation.folders)],
+    operation.service,
+    SLICE_SECONDS,
+    operation.expects ?? '',
+    String(gracefulExitSeconds(operation)),
+    String(downSeconds(cluster)),
+    ...pairsOf(operation.folders),
   ],
   leaveData: ({ service, copies }) => [service, ...copies.map(({ path }) => path)],
   planReboot: () => [],
@@ -211,7 +236,10 @@ const copyOf = (host: CompiledHost, service: ServiceName): string =>
 function marker({ cluster, owner, repository }: DeployContext): string {
   const { commit, run } = owner;
   return JSON.stringify({
-    ...{ cluster: cluster.cluster, repository, commit, run },
+    cluster: cluster.cluster,
+    repository,
+    commit,
+    run,
     time: new Date().toISOString(),
   } satisfies DeployMarker);
 }

@@ -78,7 +78,9 @@ export function parseBeData(text: string, host: CompiledHost): [ServiceName, BeD
   return [
     name,
     {
-      ...{ storage, cluster_id: carried[0] ?? null, member: /^member ?(.*)$/m.exec(text)?.[1] ?? null },
+      storage,
+      cluster_id: carried[0] ?? null,
+      member: /^member ?(.*)$/m.exec(text)?.[1] ?? null,
       ...(lost.length === 0 ? {} : { lost }),
       ...(tablets === undefined ? {} : { drain }),
       ...(blacklisted_on === undefined ? {} : { blacklisted_on }),
@@ -123,7 +125,10 @@ export function parseDisks(folders: string, table: string): Disk[] {
     // Match from the right: the name of a network share may contain blanks.
     const [, total = '0', free = '0', mount] = /\s(\d+)\s+\d+\s+(\d+)\s+\d+%\s+(\/.*)/.exec(rows[index] ?? '') ?? [];
     return {
-      ...{ path, free: Number(free) * 1024, total: Number(total) * 1024, access: accessOf(access) },
+      path,
+      free: Number(free) * 1024,
+      total: Number(total) * 1024,
+      access: accessOf(access),
       ...(mount !== undefined && { mount }),
     };
   });

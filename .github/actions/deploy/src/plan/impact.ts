@@ -56,7 +56,9 @@ function impactOfWave(v: ClusterView, wave: Wave): WaveImpact {
   const all = v.desired.default_replication_num;
   const absent = allBackends(v).filter(node => gone.has(node.key));
   const replicas = {
-    ...{ away: absent.length, allowed: maxBackendsDown(all), all },
+    away: absent.length,
+    allowed: maxBackendsDown(all),
+    all,
     left: replicasLeft(all, holding, absent),
   };
   const then = worstLeft(all, holding, absent);

@@ -84,7 +84,8 @@ function isOnlyAbout(nodes: readonly BeNode[], before: World, end: World): boole
 const rowsOf = ({ cluster }: World): readonly BackendRow[] => (cluster.known ? cluster.value.backends : []);
 
 const withoutBackends = (world: World) => ({
-  ...{ ...world, hosts: null },
+  ...world,
+  hosts: null,
   cluster: world.cluster.known ? { ...world.cluster.value, backends: null } : null,
 });
 

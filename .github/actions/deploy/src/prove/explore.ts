@@ -217,7 +217,12 @@ function mayRestart(
   const { name, digest } = service;
   const expects = container?.digest ?? null;
   const restart: Step = {
-    ...{ action: 'restart', host, service: name, reason: '', gates: [], outage: null },
+    action: 'restart',
+    host,
+    service: name,
+    reason: '',
+    gates: [],
+    outage: null,
     operations: [{ kind: 'activate', host, service: name, expects, digest }],
   };
   // The leader may miss heartbeats of the node for a while, but clients do not.

@@ -7,7 +7,9 @@ export function localFileProblem(error: unknown): Problem | null {
   if (code === undefined || path === undefined) return null;
   const what = ERRNO_TEXTS[code] ?? `${syscall ?? 'the disk'} says ${code}`;
   return {
-    ...{ code: 'E_FILE', host: null, step: null },
+    code: 'E_FILE',
+    host: null,
+    step: null,
     message: `${path} cannot be read or written here: ${what}.`,
     hint: 'Correct the path or its permissions, then run this again: nothing was changed by halves.',
   };

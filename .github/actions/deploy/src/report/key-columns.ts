@@ -2,8 +2,17 @@ type Rows = readonly Readonly<Record<string, string>>[];
 
 /** Columns that show whether a node is healthy, in this order. */
 const HEALTH_COLUMNS = [
-  ...['IP', 'HeartbeatPort', 'Role', 'Alive', 'SystemDecommissioned', 'ErrMsg'],
-  ...['StartTime', 'LastStartTime', 'TabletNum', 'MaxDiskUsedPct', 'Version'],
+  'IP',
+  'HeartbeatPort',
+  'Role',
+  'Alive',
+  'SystemDecommissioned',
+  'ErrMsg',
+  'StartTime',
+  'LastStartTime',
+  'TabletNum',
+  'MaxDiskUsedPct',
+  'Version',
 ];
 
 /** The value of a healthy node, which needs no column. */

@@ -61,7 +61,9 @@ export function refreshStep(
   if (paths.length === 0) return [];
   const which = paths.length > 4 ? `${paths.length} files` : paths.join(', ');
   const refresh: Operation = {
-    ...{ kind: 'refresh', host: host.address, digest: host.digest },
+    kind: 'refresh',
+    host: host.address,
+    digest: host.digest,
     ...(partly && { only: paths }),
   };
   return [machineStep(host.address, 'refresh', `${which} differ`, [...before, refresh])];

@@ -37,8 +37,12 @@ export function copyBackendData(v: ClusterView): PlannerDecision | null {
     const folders = pendingDataMoves(next.service, next.machine);
     const { host, service, row } = next;
     const operation: Operation = {
-      ...{ kind: 'copyData', host: host.address, service: service.name, folders },
-      ...{ tablets: row?.tablet_num ?? 0, bytes: row === null ? null : backendDataBytes(row) },
+      kind: 'copyData',
+      host: host.address,
+      service: service.name,
+      folders,
+      tablets: row?.tablet_num ?? 0,
+      bytes: row === null ? null : backendDataBytes(row),
     };
     return waveOrNull('copy the data of a BE', [nodeStep(next, 'copy', describeDataMoves(folders), [operation])]);
   }

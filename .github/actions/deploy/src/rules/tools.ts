@@ -163,7 +163,9 @@ export function removeTools(v: ClusterView): PlannerDecision | null {
       const tool = { host, service: { name, digest }, container };
       const folder = mounts[TOOL_DATA_FOLDERS[kindOf(name)]];
       const retire: Operation = {
-        ...{ kind: 'retire', host: host.address, service: name },
+        kind: 'retire',
+        host: host.address,
+        service: name,
         folders: folder === undefined ? [] : [folder],
       };
       const reason = folder === undefined ? 'it is no longer in cluster.yaml' : `its data stays in ${folder}`;

@@ -405,8 +405,11 @@ function imageOn(
       return now > before ? [] : [node.host.address];
     });
   const wait = (hosts: readonly string[], what: string, limit_seconds: number) => ({
-    ...{ kind: 'wait' as const, reason: `the new image of ${what} is on ${hosts.join(', ')}` },
-    ...{ hosts, service: 'starrocks-fe' as const, limit_seconds },
+    kind: 'wait' as const,
+    reason: `the new image of ${what} is on ${hosts.join(', ')}`,
+    hosts,
+    service: 'starrocks-fe' as const,
+    limit_seconds,
   });
   const [metadata, storage] = [behind(0), behind(1)];
   if (metadata.length > 0) return wait(metadata, 'the metadata', v.desired.timeouts.image);

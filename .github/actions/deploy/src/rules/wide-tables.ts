@@ -15,7 +15,9 @@ export function tableReplicasProblem(v: ClusterView, node: BeNode): Problem | nu
   const [statement, ...more] = tables.flatMap(table => lowerReplicasSql(table, stay));
   const single = more.length === 0 && !statement?.includes('`');
   return {
-    ...{ code: 'E_TABLE_REPLICAS', host: node.host.address, step: 'plan' },
+    code: 'E_TABLE_REPLICAS',
+    host: node.host.address,
+    step: 'plan',
     message: `${node.service.name} on ${node.host.address} cannot leave: ${plural(stay, 'BE')} would stay, and these tables need more replicas: ${abbreviateList(named, NAMED)}.`,
     hint: `${single ? `Run \`${statement}\`` : 'Run these statements'}, then deploy again; or keep the BE in cluster.yaml.`,
     ...(!single && { detail: [statement ?? '', ...more] }),

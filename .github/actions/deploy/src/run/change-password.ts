@@ -233,7 +233,8 @@ function reportOf({ options, machines, change, progress }: Run, started: Date): 
   const report = buildRunReport(options, machines, { ...newRunState(), started, problems, notes });
   return {
     ...report,
-    ...{ outcome, steps: steps.all },
+    outcome,
+    steps: steps.all,
     // If no FE was asked, keep the general host reports, which say why.
     hosts: hosts.length === 0 && problems.length > 0 ? report.hosts : hosts,
     ...(outcome === 'changed' || outcome === 'converged' ? { todo: todo(change) } : {}),
@@ -274,7 +275,9 @@ const noLeaderError = (user: string, reasons: readonly string[]) =>
   });
 
 const laggingFeProblem = (address: string, { change, replay }: Run): Problem => ({
-  ...{ code: 'E_PASSWORD_WRONG', host: address, step: 'verify' },
+  code: 'E_PASSWORD_WRONG',
+  host: address,
+  step: 'verify',
   message: `The leader has the new password of ${change.user}, but this FE did not take it within ${replay.limitMs / 1000} s.`,
   hint: `It lags behind the leader: \`npm run repair -- diagnose\` says why. ${todo(change)}`,
 });
@@ -283,7 +286,9 @@ const notAsked = (address: string, why: string): string =>
   `The FE on ${address} could not be asked (${why}). It gets the new password as soon as it follows the leader again.`;
 
 const cutShort: Problem = {
-  ...{ code: 'E_CANCELLED', host: null, step: null },
+  code: 'E_CANCELLED',
+  host: null,
+  step: null,
   message: 'The run was cancelled before every FE was asked for the new password.',
   hint: 'Run it again: it finds out which password is in force, and continues.',
 };

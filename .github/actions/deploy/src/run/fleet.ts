@@ -52,8 +52,14 @@ export class ClusterMachines implements Fleet {
     this.#hosts = new Map(cluster.hosts.map(host => [host.address, host]));
     this.connections = new Connections({ cluster, connection, parallelism });
     this.#sessions = new MachineSessions(this.connections, {
-      ...{ cluster, files, owner: { run, actor, commit }, repository, secrets, service_secrets },
-      ...{ counters: connection.counters, signal: connection.signal },
+      cluster,
+      files,
+      owner: { run, actor, commit },
+      repository,
+      secrets,
+      service_secrets,
+      counters: connection.counters,
+      signal: connection.signal,
     });
     const volume = cluster.shared_data && volumeSettings(cluster.shared_data, service_secrets);
     this.live = new LiveCluster(cluster, this.connections, sqlAccountOf(cluster, password), volume);

@@ -70,8 +70,20 @@ export interface RunState {
 }
 
 export const newRunState = (): RunState => ({
-  ...{ started: new Date(), before: null, world: null, plan: null, records: [], freed: [], problems: [], waiting: [] },
-  ...{ findings: [], diagnoses: [], logs: [], notes: [], advice: [], ended: null },
+  started: new Date(),
+  before: null,
+  world: null,
+  plan: null,
+  records: [],
+  freed: [],
+  problems: [],
+  waiting: [],
+  findings: [],
+  diagnoses: [],
+  logs: [],
+  notes: [],
+  advice: [],
+  ended: null,
 });
 
 /** Merges new results into the state. Problems, notes and records are appended; other fields are replaced. */

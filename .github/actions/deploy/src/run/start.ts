@@ -182,7 +182,9 @@ function requestOf({ mode, hosts, service, before = '' }: RunInput, { cluster }:
   if (intent !== 'reboot' && before.trim() !== '')
     throw refuse(`${mode} runs no command on the machines.`, 'Leave `before` out: it is for `reboot`.');
   return {
-    ...{ hosts: hosts.length === 0 ? null : new Set(hosts), service: serviceOf(service, cluster), intent },
+    hosts: hosts.length === 0 ? null : new Set(hosts),
+    service: serviceOf(service, cluster),
+    intent,
     ...(before.trim() !== '' && { before }),
   };
 }

@@ -46,7 +46,8 @@ export function streamStatement(
 ): Promise<StatementResult> {
   return new Promise((resolve, reject) => {
     const query = connection.query({
-      ...{ sql, rowsAsArray: true },
+      sql,
+      rowsAsArray: true,
       // Types would round large ids and shift times into the runner's time zone.
       typeCast: (field: { string(): SqlValue }) => field.string(),
     });

@@ -60,11 +60,17 @@ async function assumeRole(
   const region = properties['aws.s3.sts.region'] || own.region;
   const endpoint = named || `sts.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
   const form = new URLSearchParams({
-    ...{ Action: 'AssumeRole', Version: '2011-06-15', RoleArn: role, RoleSessionName: 'starrocks-ha' },
+    Action: 'AssumeRole',
+    Version: '2011-06-15',
+    RoleArn: role,
+    RoleSessionName: 'starrocks-ha',
     ...(external && { ExternalId: external }),
   });
   const answer: StorageResponse = await service.send({
-    ...{ method: 'POST', service: 'sts', body: form.toString(), keys: { ...own, region } },
+    method: 'POST',
+    service: 'sts',
+    body: form.toString(),
+    keys: { ...own, region },
     url: new URL(endpoint.replace(/^(?!https?:\/\/)/i, 'https://')),
   });
   const [accessKeyId, secretAccessKey, sessionToken] = ['AccessKeyId', 'SecretAccessKey', 'SessionToken'].map(

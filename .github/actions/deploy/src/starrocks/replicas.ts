@@ -28,7 +28,9 @@ export const parseDataTables = (database: string, databaseId: string, rows: read
   rows
     .filter(({ Type: type }) => type === 'OLAP' || type === 'MATERIALIZED_VIEW')
     .map(({ TableName: table = '', TableId: id = '', Type: type }) => ({
-      ...{ database, table, path: `${digitsOnly(databaseId)}/${digitsOnly(id)}` },
+      database,
+      table,
+      path: `${digitsOnly(databaseId)}/${digitsOnly(id)}`,
       materialized: type === 'MATERIALIZED_VIEW',
     }));
 
@@ -56,7 +58,8 @@ export function partitionsByReplicas(rows: readonly SqlRow[]): ReadonlyMap<numbe
  * @param rows of `partitionsStatement`
  */
 export const widestPartitionOf = (table: DataTable, rows: readonly SqlRow[]): HighReplicaTable => ({
-  ...{ database: table.database, table: table.table },
+  database: table.database,
+  table: table.table,
   replicas: Math.max(0, ...partitionsByReplicas(rows).keys()),
   kind: table.materialized ? 'view' : rows.some(row => row['PartitionKey'] !== '') ? 'partitioned' : 'whole',
 });

@@ -32,7 +32,12 @@ export function lateBackupDeviations(
   const [last] = all;
   const proven = all.find(one => one.proven);
   const late = (kind: Deviation['kind'], expected: string, found: string, hint: string): Deviation => ({
-    ...{ kind, severity: 'warning', node: null, expected, found, hint },
+    kind,
+    severity: 'warning',
+    node: null,
+    expected,
+    found,
+    hint,
   });
   return [
     ...(isLate(last, every)
@@ -53,8 +58,12 @@ const from = (one: ObservedBackup | undefined): string =>
 
 /** @param flaw a clause: `lacks sales` */
 export const flawedBackupDeviation = (name: string, flaw: string): Deviation => ({
-  ...{ kind: 'no-new-backup', severity: 'warning', node: null, expected: 'a whole backup' },
-  ...{ found: `that the newest, ${name}, ${flaw}`, hint: 'It does not count. `npm run backup` makes another one.' },
+  kind: 'no-new-backup',
+  severity: 'warning',
+  node: null,
+  expected: 'a whole backup',
+  found: `that the newest, ${name}, ${flaw}`,
+  hint: 'It does not count. `npm run backup` makes another one.',
 });
 
 /** @param why a sentence */
@@ -63,8 +72,12 @@ export const unreadBucketDeviation = (
   why: string,
   hint: string,
 ): Deviation => ({
-  ...{ kind: 'no-new-backup', severity: 'warning', node: null, expected: `a backup every ${every}` },
-  ...{ found: `no answer from the bucket (${why.replace(/\.$/, '')})`, hint },
+  kind: 'no-new-backup',
+  severity: 'warning',
+  node: null,
+  expected: `a backup every ${every}`,
+  found: `no answer from the bucket (${why.replace(/\.$/, '')})`,
+  hint,
 });
 
 /** Whether the deviation is about backups. The cluster itself is then as declared, but a person has to act. */

@@ -94,7 +94,10 @@ export function afterHeartbeats(desired: ClusterJson, world: World): World {
       ...changedMachines(seen, frontends, fresh, answers, desired.shared_data !== undefined),
     },
     cluster: known({
-      ...{ ...rows, leader, frontends, backends: withDrainedTablets(desired, backends) },
+      ...rows,
+      leader,
+      frontends,
+      backends: withDrainedTablets(desired, backends),
       // StarRocks makes its own tables as soon as BEs are alive.
       ...(rows.tablets === 0 && backends.some(row => row.alive && row.computes !== true) && { tablets: null }),
     }),

@@ -96,13 +96,15 @@ export const undeclaredStorageFolders = (service: FeService | BeService, { mount
 
 export const placementsOf = memoize((hosts: readonly CompiledHost[]): Placements => {
   const at = <S extends FeService | BeService | ToolService>(host: CompiledHost, service: S): Placement<S> => ({
-    ...{ host, service },
+    host,
+    service,
     key: nodeKey(host.address, service.name),
   });
   const frontends = hosts.flatMap(host => (host.fe === null ? [] : [at(host, host.fe)]));
   const backends = hosts.flatMap(host => host.be.map(be => at(host, be)));
   return {
-    ...{ frontends, backends },
+    frontends,
+    backends,
     all: [...frontends, ...backends],
     tools: hosts.flatMap(host => (host.tools ?? []).map(tool => at(host, tool))),
     frontendsOf: groupBy(frontends, place => place.host.address),

@@ -48,14 +48,19 @@ function strangeFrontend(v: ClusterView, row: FrontendRow): UndeclaredRow {
   const node = v.frontends.find(one => one.host.address === row.host);
   if (node !== undefined) {
     return {
-      ...{ code: 'E_FE_PORT_MOVED', row, nodes: [node] },
+      code: 'E_FE_PORT_MOVED',
+      row,
+      nodes: [node],
       message: `The FE of ${row.host} is registered with edit_log_port ${row.edit_log_port}, and cluster.yaml says ${v.desired.fe_ports.edit_log_port}.`,
       hint: "An FE's edit_log_port is part of its identity, and all FEs share it: put the old port back. Another port needs a new cluster: deploy it to other machines (or to another deploy_dir), and move the data with BACKUP and RESTORE.",
     };
   }
   const gone = row.alive ? '' : ` If its machine is gone for good, ${dropRow(row)}`;
   return {
-    ...{ code: 'E_UNKNOWN_MEMBER', row, nodes: [], message: inNoFile(row) },
+    code: 'E_UNKNOWN_MEMBER',
+    row,
+    nodes: [],
+    message: inNoFile(row),
     hint: `Add its machine to cluster.yaml.${gone}`,
   };
 }
@@ -68,7 +73,9 @@ function strangeBackend(v: ClusterView, row: BackendRow): UndeclaredRow {
   const node = v.backends.find(one => one.host.address === host && one.row === null && isComputeNode(one) === cn);
   if (node !== undefined) {
     return {
-      ...{ code: 'E_BE_PORT_MOVED', row, nodes: [node] },
+      code: 'E_BE_PORT_MOVED',
+      row,
+      nodes: [node],
       message: `The ${what} of ${host} is registered with heartbeat_service_port ${port}, but cluster.yaml has another port.`,
       hint: `Its address and heartbeat_service_port are its identity: put the old port back, or take the ${what} out (\`${cn ? 'cn' : 'be'}: none\`), deploy until it is gone, and add it with the new port.`,
     };

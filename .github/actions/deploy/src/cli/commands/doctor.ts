@@ -75,8 +75,12 @@ async function doctor(options: DoctorOptions): Promise<number> {
     printLines([doctorScreen([...here, ...there], next, terminalColour())]);
   else
     printLines([
-      ...[...detailedCheckLines(here), ...passedCheckLines(there), ...detailedCheckLines(there)],
-      ...['', checksSummary([...here, ...there]), ...next],
+      ...detailedCheckLines(here),
+      ...passedCheckLines(there),
+      ...detailedCheckLines(there),
+      '',
+      checksSummary([...here, ...there]),
+      ...next,
     ]);
   return exitCode(all);
 }

@@ -57,8 +57,12 @@ async function sql(words: readonly string[], options: SqlOptions): Promise<numbe
       { user: options.user ?? site.user, host: site.name },
       async account => {
         const opened = new LeaderSession({
-          ...{ ...account, ways: site.ways, timeoutMs: site.timeoutMs, patienceMs: ELECTION_TIMEOUT_MS },
-          ...{ takesAny: isPrompt, say: printNotice },
+          ...account,
+          ways: site.ways,
+          timeoutMs: site.timeoutMs,
+          patienceMs: ELECTION_TIMEOUT_MS,
+          takesAny: isPrompt,
+          say: printNotice,
         });
         await opened.connect();
         return opened;
@@ -107,7 +111,8 @@ async function siteOf(options: SqlOptions): Promise<Site> {
   if (options.address !== undefined) {
     const { host, query_port } = parseFeAddress(options.address);
     const to: FeRoutes['to'] = async address => ({
-      ...{ address, clock_skew_ms: 0 },
+      address,
+      clock_skew_ms: 0,
       forward: (name, port) => dialTcp(name, port, LIMIT_MS),
     });
     const ways = { addresses: [host], query_port, to };
@@ -117,7 +122,11 @@ async function siteOf(options: SqlOptions): Promise<Site> {
   const { timeouts, user = ROOT_USER, password_env } = cluster;
   const reach = await openUserPool(options, timeouts.ssh);
   return {
-    ...{ name: cluster.cluster, ways: feRoutesOverSsh(cluster, reach), user, variable: password_env ?? undefined },
-    ...{ timeoutMs: timeouts.query * 1000, reach },
+    name: cluster.cluster,
+    ways: feRoutesOverSsh(cluster, reach),
+    user,
+    variable: password_env ?? undefined,
+    timeoutMs: timeouts.query * 1000,
+    reach,
   };
 }

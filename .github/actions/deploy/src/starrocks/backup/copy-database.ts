@@ -213,12 +213,10 @@ export class DatabaseCopy {
     const absentees = begun.tables.filter(table => !versions.has(table));
     const why = 'StarRocks has left it out of the snapshot';
     this.end = {
-      ...{
-        snapshot,
-        timestamp,
-        as_of: (snapshotStartTime(snapshot) ?? new Date()).toISOString(),
-        resumed: this.#tries === 0,
-      },
+      snapshot,
+      timestamp,
+      as_of: (snapshotStartTime(snapshot) ?? new Date()).toISOString(),
+      resumed: this.#tries === 0,
       tables: begun.tables.filter(table => versions.has(table)),
       rows: currentCounts(await this.#counted(begun), versions),
       missing: [...begun.missing, ...absentees.map(table => ({ what: `${this.database.name}.${table}`, why }))],

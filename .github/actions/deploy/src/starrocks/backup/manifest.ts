@@ -117,7 +117,9 @@ export const goodBackups = (all: readonly Backup[]): Backup[] =>
 
 /** Names of the objects in the folder of a backup. */
 export const BACKUP_OBJECTS = {
-  ...{ manifest: 'manifest.json', definitions: 'definitions.sql', rows: 'rows.json' },
+  manifest: 'manifest.json',
+  definitions: 'definitions.sql',
+  rows: 'rows.json',
   /** Users, grants, views and the like, as JSON. Format 1 has definitions.sql instead. */
   catalog: 'definitions.json',
   /** A second copy of the manifest, which reveals and replaces a lost or changed one. */
@@ -150,8 +152,14 @@ export const repositoryName = (cluster: string): string => `backup_${cluster.rep
 
 /** Replaces a manifest that is lost along with its copy. The contents of that backup are unknown. */
 export const lostManifestPlaceholder = (name: string): BackupManifest => ({
-  ...{ format: MANIFEST_FORMAT, name, cluster: '', release: '', repository: '' },
-  ...{ databases: {}, objects: [], missing: [] },
+  format: MANIFEST_FORMAT,
+  name,
+  cluster: '',
+  release: '',
+  repository: '',
+  databases: {},
+  objects: [],
+  missing: [],
 });
 
 export const isManifestLost = ({ cluster }: BackupManifest): boolean => cluster === '';

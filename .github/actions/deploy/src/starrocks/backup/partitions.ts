@@ -46,7 +46,8 @@ export async function readPartitions(sql: ClusterSql, database: string): Promise
     if (row['IS_TEMP'] === '1' || name === SHADOW_PARTITION) continue;
     const partitions = found.get(table) ?? new Map();
     const part = {
-      ...{ id: Number(row['PARTITION_ID']), version: Number(row['VISIBLE_VERSION']) },
+      id: Number(row['PARTITION_ID']),
+      version: Number(row['VISIBLE_VERSION']),
       bytes: bytesIn(size) / (Number(row['REPLICATION_NUM']) || 1),
     };
     found.set(table, partitions.set(name, [...(partitions.get(name) ?? []), part]));

@@ -95,7 +95,12 @@ export function plansUnderOriginalNames(
   return copies
     .filter(([database]) => scopeHasDatabase(part, database))
     .map(([database, { snapshot, timestamp, as_of, tables: all }]) => ({
-      ...{ snapshot, timestamp, as_of, from: database, to: database, isWhole: part.kind !== 'table' },
+      snapshot,
+      timestamp,
+      as_of,
+      from: database,
+      to: database,
+      isWhole: part.kind !== 'table',
       tables: (part.kind === 'table' ? [part.table] : all).map(table => ({ from: table, to: table })),
     }));
 }

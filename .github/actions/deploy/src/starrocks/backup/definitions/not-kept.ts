@@ -34,5 +34,6 @@ export const NAME_ONLY_READERS: Readonly<Record<string, (sql: Queryable) => Prom
 /** Functions can be restored only with the snapshot of a whole database, and only from StarRocks 3.4 on. */
 export const readFunctions = async (sql: Queryable, database: string): Promise<NameOnlyObject[]> =>
   (await sql.query(`SHOW FUNCTIONS FROM ${sqlName(database)}`)).map(row => ({
-    ...{ what: `the function ${database}.${Object.values(row)[0]}`, database },
+    what: `the function ${database}.${Object.values(row)[0]}`,
+    database,
   }));

@@ -14,14 +14,26 @@ export function definitionsOfCluster(
     ...all,
     accounts: { ...all.accounts, grants: all.accounts.grants.filter(({ on }) => isIn(on)) },
     groups: all.groups.map(group => groupLimitedToDatabases(group, isWanted)),
-    ...{ databases: all.databases.filter(isWanted), tables: all.tables.filter(isIn), views: all.views.filter(isIn) },
-    ...{ loads: all.loads.filter(isIn), notKept: all.notKept.filter(isIn), untold: all.untold.filter(isIn) },
+    databases: all.databases.filter(isWanted),
+    tables: all.tables.filter(isIn),
+    views: all.views.filter(isIn),
+    loads: all.loads.filter(isIn),
+    notKept: all.notKept.filter(isIn),
+    untold: all.untold.filter(isIn),
   };
 }
 
 export const NO_DEFINITIONS: ClusterDefinitions = {
-  ...{ accounts: NO_ACCOUNTS, habits: [], groups: [], variables: {}, databases: [], tables: [], views: [] },
-  ...{ loads: [], notKept: [], untold: [] },
+  accounts: NO_ACCOUNTS,
+  habits: [],
+  groups: [],
+  variables: {},
+  databases: [],
+  tables: [],
+  views: [],
+  loads: [],
+  notKept: [],
+  untold: [],
 };
 
 /** Returns the definitions of one database. Omits users and roles, which may have been dropped on purpose. */
@@ -33,7 +45,11 @@ export function definitionsOfDatabase(all: ClusterDefinitions, name: string): Cl
   });
   const otherRights = all.accounts.otherRights.filter(text => text.split(/[ .]/).includes(name));
   return {
-    ...{ ...own, habits: [], variables: {}, groups, notKept: own.notKept.filter(({ database }) => database === name) },
+    ...own,
+    habits: [],
+    variables: {},
+    groups,
+    notKept: own.notKept.filter(({ database }) => database === name),
     accounts: { ...NO_ACCOUNTS, otherRights, grants: own.accounts.grants.filter(({ on }) => on.database === name) },
   };
 }
@@ -53,7 +69,10 @@ export function definitionsOfTable(
   const isOwn = (grant: Grant): boolean =>
     isGrantOnTable(grant, database, table) || (isAlone && grant.on.kind === 'ALL TABLES');
   return {
-    ...{ ...NO_DEFINITIONS, untold, accounts: { ...NO_ACCOUNTS, grants: accounts.grants.filter(isOwn) } },
-    ...{ tables: tables.filter(one => one.table === table), loads: loads.filter(one => one.table === table) },
+    ...NO_DEFINITIONS,
+    untold,
+    accounts: { ...NO_ACCOUNTS, grants: accounts.grants.filter(isOwn) },
+    tables: tables.filter(one => one.table === table),
+    loads: loads.filter(one => one.table === table),
   };
 }

@@ -55,8 +55,11 @@ export async function readTableSettings(sql: Queryable, of: DataTable): Promise<
   const properties = await readProperties(sql, of);
   const { replicas } = widestPartitionOf(of, await sql.query(partitionsStatement(of)));
   return {
-    ...{ database, table, replicas: replicas || Number(properties['replication_num'] ?? 1) },
-    ...{ colocation: properties['colocate_with'] ?? null, expiry: expiryIn(properties) },
+    database,
+    table,
+    replicas: replicas || Number(properties['replication_num'] ?? 1),
+    colocation: properties['colocate_with'] ?? null,
+    expiry: expiryIn(properties),
   };
 }
 
