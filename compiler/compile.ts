@@ -1,10 +1,10 @@
 import type { ClusterJson } from './contract/cluster-json.ts';
-import { readPreviousClusterJson } from './contract/read-previous.ts';
+import { readPreviousClusterJson } from './contract/read-cluster-json.ts';
 import type { Diagnostic } from './diagnostics/diagnostic.ts';
+import { declaredDigestsOf } from './emit/declared-digests.ts';
 import { emitCluster } from './emit/emit.ts';
 import type { EmittedFile } from './emit/host-folder.ts';
 import { digestsInClusterJson, parseDigestsFile } from './emit/kept-digests.ts';
-import { declaredDigestsOf } from './emit/wish.ts';
 import type { NormalizedValue } from './forms/clean-form.ts';
 import { readCluster } from './read.ts';
 import type { OtherCluster } from './rules/other-clusters.ts';

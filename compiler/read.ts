@@ -1,39 +1,43 @@
 import type { SshAccess } from './contract/cluster-json.ts';
-import type { Diagnostic } from './diagnostics/diagnostic.ts';
-import { relocateFinding, type SourceFinding, severityOf, toDiagnostics } from './diagnostics/finding.ts';
+import {
+  type Diagnostic,
+  relocateFinding,
+  type SourceFinding,
+  severityOf,
+  toDiagnostics,
+} from './diagnostics/diagnostic.ts';
 import { type NormalizedValue, normalizeValues, withCharacterEdits } from './forms/clean-form.ts';
 import type { Be, Cluster, Host } from './model/cluster.ts';
 import { monitoringKinds } from './monitoring/tool-kinds.ts';
-import { type AllocatedPorts, allocatePorts, type PortRequest } from './ports/allocate.ts';
-import { readPreviousPorts } from './ports/previous.ts';
+import { type AllocatedPorts, allocatePorts, type PortRequest, readPreviousPorts } from './ports/allocate.ts';
 import { backupSettingsOf } from './rules/backup.ts';
 import { checkRules } from './rules/check-rules.ts';
 import { userConfLines } from './rules/conf.ts';
-import { type ConfPorts, confPortsOfBe, confPortsOfFe } from './rules/conf-ports.ts';
-import { secretConfLines, secretEnvMapping } from './rules/conf-secrets.ts';
 import { containerFiles } from './rules/container-files.ts';
 import { type ClusterDraft, type DraftBe, type DraftHost, draftOf } from './rules/draft.ts';
 import { defaultStorageFolder, folderOfInstance } from './rules/folders.ts';
 import { registryLoginOf } from './rules/images.ts';
-import { downgradeKnownSecrets } from './rules/known-secrets.ts';
 import { type MemoryPlan, planMemory } from './rules/memory.ts';
 import { monitoringOnHost, monitoringPorts } from './rules/monitoring.ts';
 import { checkOtherClusters, type OtherCluster } from './rules/other-clusters.ts';
 import { checkFileOfOtherTool } from './rules/other-tools.ts';
 import { deployUserOf, passwordVariable } from './rules/password.ts';
+import { type ConfPorts, confPortsOfBe, confPortsOfFe } from './rules/ports.ts';
 import { proxyOnHost, proxyPorts } from './rules/proxy.ts';
 import { renameLegacyKeys } from './rules/renamed-keys.ts';
+import { downgradeKnownSecrets } from './rules/secret-detection.ts';
+import { secretConfLines, secretEnvMapping } from './rules/secret-variables.ts';
 import { sharedDataBucket, sharedDataConfLines, sharedDataPorts } from './rules/shared-data.ts';
 import { parseLocatedSize } from './rules/size.ts';
-import { dropPrematureAdvice } from './rules/whole-cluster.ts';
+import { dropPrematureAdvice } from './rules/topology.ts';
 import { CLUSTER_SCHEMA, HOST_SCHEMA, type HostValues } from './schema/cluster-yaml.ts';
-import { repairEntries } from './schema/entry-slips.ts';
-import { relocateMisplacedKeys } from './schema/misplaced.ts';
+import { relocateMisplacedKeys } from './schema/misplaced-keys.ts';
+import { repairEntries } from './schema/repair-entries.ts';
 import { applyDefaults } from './schema/settings.ts';
 import { validateAgainstSchema } from './schema/validate.ts';
-import { normalizeSource } from './source/as-meant.ts';
 import { decodeClusterFile } from './source/decode.ts';
 import type { YamlNode } from './source/node.ts';
+import { normalizeSource } from './source/normalize.ts';
 import { parseClusterYaml } from './source/parse.ts';
 
 export interface ClusterReading {

@@ -1,10 +1,9 @@
-import type { ToolName } from '../contract/cluster-json.ts';
-import { TOOL_DATA_FOLDERS } from '../contract/tool-data.ts';
+import { TOOL_DATA_FOLDERS, type ToolName } from '../contract/cluster-json.ts';
 import { type ComposeService, confinedToolService, loggingAndLabels } from '../emit/compose.ts';
 import { type MountedFile, mountedFile } from '../emit/mounted-file.ts';
 import type { Host } from '../model/cluster.ts';
 import keepalived from '../scripts/keepalived.sh';
-import { haproxyHealthUrl } from './haproxy-config.ts';
+import { haproxyHealthUrl } from './haproxy.ts';
 
 const NAME = 'starrocks-keepalived';
 const CONFIG = '/etc/starrocks-keepalived';

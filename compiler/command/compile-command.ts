@@ -2,16 +2,15 @@
 import { watch } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { type CompileResult, compile } from '../compile.ts';
-import { renderAsAnnotations } from '../diagnostics/annotation.ts';
-import { plural } from '../diagnostics/counted.ts';
 import type { Diagnostic } from '../diagnostics/diagnostic.ts';
-import { renderAsJson } from '../diagnostics/json.ts';
-import { renderForTerminal } from '../diagnostics/terminal.ts';
+import { renderAsAnnotations, renderAsJson, renderForTerminal } from '../diagnostics/render.ts';
+import { plural } from '../diagnostics/wording.ts';
 import { DIGESTS_FILE } from '../emit/kept-digests.ts';
-import { summarizeNormalized } from '../forms/told.ts';
+import { summarizeNormalized } from '../forms/describe-changes.ts';
 import { decodeText } from '../source/decode.ts';
 import { compareWithCompiled, type FileDifference, filesOfLastCompile } from '../stale/difference.ts';
 import { renderStaleFiles, renderWrittenFiles } from '../stale/render.ts';
+import { CompilerRefusal, printToStdout, readClusterFile, runCompilerCommand } from './command-io.ts';
 import {
   listPathsIn,
   readCompiledConf,
@@ -21,9 +20,8 @@ import {
   replaceCompiledFolder,
   resolveOutFolder,
 } from './compiled-folder.ts';
-import { CompilerRefusal, printToStdout, readClusterFile, runCompilerCommand } from './finish.ts';
+import { otherClusters } from './find-clusters.ts';
 import { isNeverCommitted, withMainBranchPorts } from './known-ports.ts';
-import { otherClusters } from './other-clusters.ts';
 
 interface CompileOptions {
   readonly cluster: string;

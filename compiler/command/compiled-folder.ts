@@ -12,12 +12,12 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
-import { abbreviateList } from '../diagnostics/counted.ts';
-import { replaceControlCharacters } from '../diagnostics/visible.ts';
+import { replaceControlCharacters } from '../diagnostics/sanitize.ts';
+import { abbreviateList } from '../diagnostics/wording.ts';
 import type { EmittedFile } from '../emit/host-folder.ts';
 import { isConfFile } from '../emit/service-folders.ts';
 import { type FoundFile, filesOfLastCompile } from '../stale/difference.ts';
-import { CompilerRefusal } from './finish.ts';
+import { CompilerRefusal } from './command-io.ts';
 
 /** Follows a link in `--out`, because the compiler would otherwise replace the link and not the folder. */
 export function resolveOutFolder({ out, cluster }: { readonly out: string; readonly cluster: string }): string {

@@ -1,8 +1,13 @@
 /** The clusters of a repository: `cluster.yaml` at the top, and one in each folder of `clusters/`. */
+
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
-import { normalizeKind } from '../forms/kinds.ts';
+import { readPreviousClusterJson } from '../contract/read-cluster-json.ts';
+import { normalizeKind } from '../forms/value-kinds.ts';
+import { readCluster } from '../read.ts';
+import type { OtherCluster } from '../rules/other-clusters.ts';
 import { decodeText } from '../source/decode.ts';
+import { readCompiledConf, readTextIfExists } from './compiled-folder.ts';
 
 export interface ClusterLocation {
   /** Name of the folder in `clusters/`, in any characters; null for the cluster at the top of the repository. */
@@ -67,3 +72,22 @@ const isTop = (folder: string): boolean => ['.git', '.github'].some(name => exis
 /** Finds the cluster's name, even in a cluster.yaml or cluster.json that is otherwise broken. */
 export const declaredClusterName = (text: string): string | null =>
   normalizeKind('name', /^\s*["']?cluster["']?\s*:\s*["']?([\w. -]+)/m.exec(text)?.[1] ?? '') ?? null;
+
+/** Reads the other clusters of the repository to which this cluster file belongs, without those that have errors. */
+export function otherClusters(clusterFile: string): OtherCluster[] {
+  // A file of another name can be a draft of any of them.
+  if (!isClusterFile(basename(clusterFile))) return [];
+  const folder = dirname(resolve(clusterFile));
+  return findClusters(enclosingClusterFolder(folder)?.top ?? folder)
+    .filter(({ file }) => resolve(file) !== resolve(clusterFile))
+    .flatMap(({ file, generated }) => {
+      const previous = readPreviousClusterJson(readTextIfExists(join(generated, 'cluster.json'))).json;
+      const { cluster } = readCluster({
+        file,
+        text: readFileSync(file),
+        previous,
+        conf: () => readCompiledConf(generated),
+      });
+      return cluster === null ? [] : [{ file, cluster }];
+    });
+}

@@ -2,13 +2,18 @@
 
 import { realpathSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { readPreviousClusterJson } from '../contract/read-previous.ts';
+import { readPreviousClusterJson } from '../contract/read-cluster-json.ts';
+import { writtenAndCleanForm } from '../forms/describe-changes.ts';
 import { type FormatPass, type FormatResult, formatClusterYaml } from '../forms/format.ts';
-import { writtenAndCleanForm } from '../forms/told.ts';
 import { lineNumberAt } from '../source/span.ts';
+import {
+  CompilerRefusal,
+  printToStdout,
+  readClusterFile,
+  runCompilerCommand,
+  writeFileAtomically,
+} from './command-io.ts';
 import { printDiagnostics, readCompileContext } from './compile-command.ts';
-import { CompilerRefusal, printToStdout, readClusterFile, runCompilerCommand } from './finish.ts';
-import { writeFileAtomically } from './write-whole.ts';
 
 interface FormatOptions {
   readonly cluster: string;

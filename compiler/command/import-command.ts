@@ -2,16 +2,15 @@
 
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { abbreviateList, plural } from '../diagnostics/counted.ts';
-import { replaceControlCharacters } from '../diagnostics/visible.ts';
-import { normalizeKind } from '../forms/kinds.ts';
+import { replaceControlCharacters } from '../diagnostics/sanitize.ts';
+import { abbreviateList, plural } from '../diagnostics/wording.ts';
+import { normalizeKind } from '../forms/value-kinds.ts';
 import { type HostEnvFiles, importEnvFiles, serviceOfEnvFile } from '../import/import-env-files.ts';
 import { importTopology, isTopology } from '../import/import-topology.ts';
 import type { ImportFailure, ImportSuccess } from '../import/write.ts';
 import { RECOMMENDED_RELEASE } from '../releases/release-table.ts';
 import { decodeText } from '../source/decode.ts';
-import { CompilerRefusal, printToStdout, readOrRefuse, runCompilerCommand } from './finish.ts';
-import { writeFileAtomically } from './write-whole.ts';
+import { CompilerRefusal, printToStdout, readOrRefuse, runCompilerCommand, writeFileAtomically } from './command-io.ts';
 
 /** Where the cluster file is written. */
 export interface ImportTarget {

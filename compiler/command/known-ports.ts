@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve, sep } from 'node:path';
-import { readPreviousClusterJson } from '../contract/read-previous.ts';
+import { readPreviousClusterJson } from '../contract/read-cluster-json.ts';
 
 /** The part of cluster.json that `readPreviousClusterJson` has validated. */
 interface Ports {

@@ -190,3 +190,33 @@ export interface ClusterJson extends Pick<ClusterValues, 'default_replication_nu
 
 /** Default of tablet_sched_be_down_tolerate_time_s. */
 export const BE_AWAITED_SECONDS = 900;
+
+/**
+ * The folder in the container where the official image of each tool keeps its data. HAProxy has only a socket there, and
+ * keepalived its state.
+ */
+export const TOOL_DATA_FOLDERS: Readonly<Record<ToolKind, string>> = {
+  prometheus: '/prometheus',
+  alertmanager: '/alertmanager',
+  grafana: '/var/lib/grafana',
+  haproxy: '/var/lib/haproxy',
+  keepalived: '/var/lib/keepalived',
+};
+
+/**
+ * The env file for other programs on the machine. It is the only file in a host's folder that neither Docker Compose
+ * nor a container reads.
+ */
+export const APP_ENV = 'app.env';
+
+const HOURS_PER_UNIT: Readonly<Record<string, number>> = { h: 1, d: 24, w: 7 * 24 };
+
+/** @param period `12h`, `1d` or `1w` */
+export const backupPeriodSeconds = (period: string): number =>
+  Number.parseInt(period, 10) * (HOURS_PER_UNIT[period.slice(-1)] ?? 24) * 3600;
+
+/**
+ * Returns the age at which a backup is overdue. The margin allows for backups that take hours, and for GitHub, which
+ * starts scheduled workflows late.
+ */
+export const backupOverdueSeconds = (period: string): number => 1.5 * backupPeriodSeconds(period);

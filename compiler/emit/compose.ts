@@ -3,7 +3,8 @@ import type { ServiceName, ToolKind } from '../contract/cluster-json.ts';
 import type { Be, ContainerFile, Fe, Host } from '../model/cluster.ts';
 import { toolServiceName } from '../monitoring/tool-kinds.ts';
 import { mebibyte, parseSize } from '../rules/size.ts';
-import { GENERATED_NOTICE } from './notice.ts';
+import { BE_STOP_SECONDS } from './conf.ts';
+import { GENERATED_NOTICE } from './mounted-file.ts';
 import {
   BE_SPILL_MOUNT,
   beEnvPrefix,
@@ -14,7 +15,6 @@ import {
   STARROCKS_ROOT,
   storageMount,
 } from './service-folders.ts';
-import { BE_STOP_SECONDS } from './stop-time.ts';
 
 /** A service in the form of Compose, which takes `${NAME}` from .env. */
 export type ComposeService = Readonly<Record<string, unknown>>;

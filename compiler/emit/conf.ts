@@ -1,8 +1,20 @@
+/*
+ * fe.conf and be.conf. Many hosts share a text, because StarRocks itself fills in the values from each host's env file.
+ */
+
+import { isAtLeast } from '../releases/compare.ts';
 import { javaVersionOf } from '../releases/java.ts';
-import { isAtLeast } from '../releases/order.ts';
 import { FIRST_RELEASE_WITH, RECOMMENDED_RELEASE } from '../releases/release-table.ts';
-import { GENERATED_NOTICE } from './notice.ts';
-import { BE_STOP_ROUNDS } from './stop-time.ts';
+import { GENERATED_NOTICE } from './mounted-file.ts';
+
+/** Seconds that a BE or compute node gets from SIGTERM until Docker kills it. */
+export const BE_STOP_SECONDS = 120;
+
+/** The part of that time that a BE needs to close its storage after its last query has ended. */
+const EXIT_SECONDS = 20;
+
+/** `loop_count_wait_fragments_finish`: a BE waits for running queries in rounds of 10 s. */
+const BE_STOP_ROUNDS = (BE_STOP_SECONDS - EXIT_SECONDS) / 10;
 
 const HEADER = `# ${GENERATED_NOTICE}
 # \${NAME} is filled by StarRocks from the env file of this host.

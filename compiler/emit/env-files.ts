@@ -2,8 +2,33 @@ import type { ServiceName } from '../contract/cluster-json.ts';
 import type { Be, Cluster, Fe, Host } from '../model/cluster.ts';
 import { toolServiceName, toolsOnHost } from '../monitoring/tool-kinds.ts';
 import { type BePortName, bePortNames } from '../ports/names.ts';
-import { type EnvValues, renderEnvFile } from './env-text.ts';
 import { beEnvPrefix, beServiceName, stateCopySource, storageMount, storageSource } from './service-folders.ts';
+
+/** Keys and values of an env file. The entrypoints and Compose read no quotes there, so no value may need any. */
+export type EnvValues = Readonly<Record<string, string | number>>;
+
+const SAFE_ENV_VALUE = /^[A-Za-z0-9_.,:;/%@+[\]-]*$/;
+
+/**
+ * Renders KEY=value lines.
+ * @throws if a value could be read as syntax, which means that a rule is missing
+ */
+export function renderEnvFile(env: EnvValues): string {
+  let text = '';
+  for (const key in env) {
+    const value = env[key];
+    if (!SAFE_ENV_VALUE.test(String(value))) throw new Error(`${key} would need quotes: ${JSON.stringify(value)}`);
+    text += `${key}=${value}\n`;
+  }
+  return text;
+}
+
+/** Returns an env text without the lines of these keys. */
+export const withoutEnvKeys = (text: string, keys: ReadonlySet<string>): string =>
+  text
+    .split('\n')
+    .filter(line => !keys.has(line.slice(0, line.indexOf('='))))
+    .join('\n');
 
 /**
  * A node needs these keys only until it is initialised. The digests leave them out, so that a new master_host restarts

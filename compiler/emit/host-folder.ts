@@ -1,36 +1,42 @@
+import { haproxyFiles } from '../clients/haproxy.ts';
 import { keepalivedFiles } from '../clients/keepalived.ts';
-import { haproxyFiles } from '../clients/proxy.ts';
 import { isIpv6, isNameAddress } from '../contract/address.ts';
-import { APP_ENV } from '../contract/app-env.ts';
-import type {
-  BeService,
-  CompiledFile,
-  CompiledHost,
-  FeService,
-  ServiceName,
-  ToolKind,
-  ToolService,
+import {
+  APP_ENV,
+  type BeService,
+  type CompiledFile,
+  type CompiledHost,
+  type FeService,
+  type ServiceName,
+  type ToolKind,
+  type ToolService,
 } from '../contract/cluster-json.ts';
 import type { Be, Cluster, Fe, Host } from '../model/cluster.ts';
+import { monitoringMounts } from '../monitoring/containers.ts';
 import { toolServiceName, toolsOnHost } from '../monitoring/tool-kinds.ts';
-import { monitoringMounts } from '../monitoring/tools.ts';
 import { parseSize } from '../rules/size.ts';
 import asUser from '../scripts/as-user.sh';
 import beEntrypoint from '../scripts/be-entrypoint.sh';
 import beHealthCheck from '../scripts/be-health-check.sh';
+import names from '../scripts/by-name.sh';
 import feEntrypoint from '../scripts/fe-entrypoint.sh';
 import withNames from '../scripts/with-names.sh';
 import withSecrets from '../scripts/with-secrets.sh';
 import { renderBeConf, renderFeConf } from './conf.ts';
-import { composeEnv, type DigestsByService, renderAppEnv, renderBeEnv, renderFeEnv } from './env-files.ts';
-import { renderEnvFile } from './env-text.ts';
+import {
+  composeEnv,
+  type DigestsByService,
+  renderAppEnv,
+  renderBeEnv,
+  renderEnvFile,
+  renderFeEnv,
+} from './env-files.ts';
 import { type DigestHistory, type KnownDigest, prepareKnownDigests } from './kept-digests.ts';
 import { embeddedFileMounts, type MountedFile, mountedFile } from './mounted-file.ts';
+import { getOrCreate, RenderCache } from './render-cache.ts';
 import { withHostAddress } from './service-digest.ts';
 import { beFolderName, beMountedFolders, beServiceName, feMountedFolders } from './service-folders.ts';
 import { sha256 } from './sha256.ts';
-import { getOrCreate, RenderCache } from './shared.ts';
-import { adaptToAddressKind } from './text-for.ts';
 
 /** A file of generated/, or of a host's folder there. */
 export interface EmittedFile {
@@ -234,4 +240,31 @@ function portsOf(
   if (kind === 'keepalived') return { moving_address: proxy?.address ?? '', port: proxy?.port ?? 0 };
   if (kind === 'haproxy') return { port: proxy?.port ?? 0, http_port: proxy?.http_port ?? 0 };
   return { port: monitoring?.ports[kind] ?? 0 };
+}
+
+type Replacements = readonly (readonly [from: string | RegExp, to: (found: string) => string])[];
+
+const BY_NAME: Replacements = [
+  ['--host_type IP', () => '--host_type FQDN'],
+  ['priority_networks = ${HOST_IP}/32', () => 'priority_networks = ${HOST_ADDRESS}/32'],
+  ['\nmain "$@"\n', () => `\n${names}\nmain "$@"\n`],
+];
+
+const BY_IPV6: Replacements = [
+  ['priority_networks = ${HOST_IP}/32', () => 'priority_networks = ${HOST_IP}/128'],
+  [/^address=.*$/m, () => "address='^[0-9a-f]{1,4}(:[0-9a-f]{0,4}){2,7}$'"],
+  ['an IPv4 address', () => 'an IPv6 address'],
+  // An address in front of a port, in the shell and in awk.
+  [/\$(?:1|HOST_IP|FE_HOST)(?=:\$[A-Z_]+PORT)/g, address => `[${address}]`],
+  ['print $1 ":" $2', () => 'print "[" $1 "]:" $2'],
+  ['${HOST_IP//./-}', () => '${HOST_IP//:/-}'],
+];
+
+/**
+ * Adapts a start script or conf file to a machine with a host name or an IPv6 address. The originals are written for
+ * IPv4, and must stay the same for it, byte for byte.
+ */
+export function adaptToAddressKind(address: string, text: string): string {
+  const changes = isNameAddress(address) ? BY_NAME : isIpv6(address) ? BY_IPV6 : [];
+  return changes.reduce((all, [from, to]) => all.replace(from, to), text);
 }

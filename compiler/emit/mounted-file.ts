@@ -22,3 +22,6 @@ export const embeddedFileMounts = (files: readonly ContainerFile[], ...services:
   files.flatMap(({ source, text }) =>
     text === null ? [] : [mountedFile(source.slice('./'.length), text, ...services)],
   );
+
+/** Compiled files begin with this sentence. */
+export const GENERATED_NOTICE = 'Compiled from cluster.yaml: change that file and run `npm run compile`.';

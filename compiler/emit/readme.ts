@@ -1,12 +1,11 @@
 import { hostPort } from '../contract/address.ts';
 import type { BePorts, MonitoringKind } from '../contract/cluster-json.ts';
-import { plural } from '../diagnostics/counted.ts';
+import { plural } from '../diagnostics/wording.ts';
 import type { Be, ClientProxy, Cluster, Fe, Host } from '../model/cluster.ts';
+import { sendsAlerts } from '../monitoring/containers.ts';
 import { isMonitoringTool, toolServiceName, toolsOnHost } from '../monitoring/tool-kinds.ts';
-import { sendsAlerts } from '../monitoring/tools.ts';
-import { escapeMarkdownText, markdownCodeSpan } from './escape.ts';
+import { escapeMarkdownText, escapeMermaidLabel, markdownCodeSpan } from './escape.ts';
 import { mysqlCommand } from './mysql-command.ts';
-import { clusterDiagram, feRoleLabel } from './readme-drawing.ts';
 import { beServiceName } from './service-folders.ts';
 
 /** Returns generated/README.md, which explains the cluster to a person. */
@@ -297,4 +296,41 @@ Never do by hand:
 - Never give \`--helper\` to an FE that has metadata, and never run StarRocks' own start scripts beside these containers.
 - Never change a port or an address of a node that lives: the others know it by both.
 - Never edit these files on a machine: the next deploy takes them back.`;
+}
+
+/** The drawing shows this many machines, and the others as one box, because nobody can read a hundred boxes. */
+const MAX_DRAWN_HOSTS = 12;
+
+/** Returns a mermaid drawing of the machines and their services. */
+function clusterDiagram({ hosts, fe_ports, master_host }: Cluster): string {
+  const drawn = hosts.slice(0, MAX_DRAWN_HOSTS);
+  const rest = hosts.length - drawn.length;
+  const lines = [
+    'flowchart LR',
+    `  clients(["clients"])`,
+    ...drawn.flatMap((host, index) => box(host, index, master_host)),
+    ...(rest > 0 ? [`  more["and ${rest} more"]`] : []),
+    ...drawn.flatMap(({ fe }, index) =>
+      fe === null ? [] : [`  clients -- "MySQL ${fe_ports.query_port}" --> f${index}`],
+    ),
+  ];
+  return ['```mermaid', ...lines, '```'].join('\n');
+}
+
+/** Returns `observer`, `follower` or `follower, founds`. */
+const feRoleLabel = ({ fe, address }: Host, masterHost: string): string =>
+  `${fe?.role}${address === masterHost ? ', founds' : ''}`;
+
+function box(host: Host, index: number, masterHost: string): string[] {
+  return [
+    `  subgraph h${index}["${escapeMermaidLabel(host.address)}"]`,
+    ...(host.fe === null ? [] : [`    f${index}["FE ${feRoleLabel(host, masterHost)}"]`]),
+    ...host.be.map(
+      ({ index: be }) =>
+        `    b${index}x${be}[("${beServiceName(be).replace('starrocks-be', 'BE').replace('starrocks-cn', 'CN')}")]`,
+    ),
+    ...(host.monitoring === null ? [] : [`    m${index}["Prometheus, Alertmanager, Grafana"]`]),
+    ...(host.proxy === null ? [] : [`    p${index}["HAProxy${host.proxy.address === null ? '' : ', keepalived'}"]`]),
+    '  end',
+  ];
 }

@@ -1,15 +1,14 @@
-import type { ServiceName } from '../contract/cluster-json.ts';
+import { parse } from 'yaml';
+import type { CompiledHost, ServiceName } from '../contract/cluster-json.ts';
 import { isFeDefault } from '../releases/fe-default.ts';
-import { isAppEnvVariable, isUnusedScript } from '../rules/without-effect.ts';
-import { identityEnvKeys } from './env-files.ts';
-import { type EnvValues, withoutEnvKeys } from './env-text.ts';
-import { definitionOf010, EXTRA_CONF_LINES_OF_010, fileDigestOf010 } from './forms-of-0.1.0.ts';
-import { inLayoutOf020, significantLines } from './forms-of-0.2.0.ts';
+import { canonicalJson } from './declared-digests.ts';
+import { definitionOf010, EXTRA_CONF_LINES_OF_010, fileDigestOf010 } from './digests-of-0.1.0.ts';
+import { inLayoutOf020, significantLines } from './digests-of-0.2.0.ts';
+import { type EnvValues, identityEnvKeys, withoutEnvKeys } from './env-files.ts';
 import type { MountedFile } from './mounted-file.ts';
+import { type RenderCache, serviceDefinitionJson } from './render-cache.ts';
 import { isConfFile } from './service-folders.ts';
 import { sha256 } from './sha256.ts';
-import type { RenderCache } from './shared.ts';
-import { canonicalJson } from './wish.ts';
 
 export interface ServiceTexts {
   readonly name: ServiceName;
@@ -168,3 +167,48 @@ function effectiveDefinition(
       .sort(),
   };
 }
+
+/**
+ * Returns the texts that a service reads, from the folder of its machine.
+ * @param files texts by path
+ */
+export function serviceTextsInFolder(
+  host: CompiledHost,
+  name: ServiceName,
+  files: ReadonlyMap<string, string>,
+  shared: RenderCache,
+): ServiceTexts {
+  const { services } = parse(files.get('docker-compose.yml') ?? '{}') as { services?: Record<string, object> };
+  const definition = serviceDefinitionJson(services?.[name] ?? {});
+  const mounted = host.files.flatMap(({ path, mode, service }): MountedFile[] => {
+    // A file without a service is mounted by several services or by none, so look for it in the definition.
+    const isMounted = service === name || (service === null && definition.includes(`/${path}`));
+    return isMounted ? [{ path, mode, text: files.get(path) ?? '', services: [name] }] : [];
+  });
+  const env = envOf(files.get('.env') ?? '');
+  return { name, definition, env, deploy_dir: host.deploy_dir, files: mounted, shared };
+}
+
+const envOf = (text: string): EnvValues =>
+  Object.fromEntries(
+    text.split('\n').flatMap(line => {
+      const [, key, value = ''] = /^(\w+)=(.*)$/.exec(line) ?? [];
+      return key === undefined ? [] : [[key, value] as const];
+    }),
+  );
+
+/**
+ * Variables of app.env, which hand-made containers often have. StarRocks does not read them, so adding or removing them
+ * restarts nothing.
+ */
+const APP_ENV_VARIABLES = new Set(['KAFKA_HOST', 'LOCAL_HOST']);
+
+export const isAppEnvVariable = (variable: string): boolean => APP_ENV_VARIABLES.has(variable);
+
+/**
+ * Whether a mounted file is a script that nothing refers to, such as the entrypoint of a hand-made container. Adding or
+ * removing it restarts nothing.
+ * @param named all text that could start a script in the container, such as its conf file and its environment
+ */
+export const isUnusedScript = (target: string, named: string): boolean =>
+  target.endsWith('.sh') && !named.includes(target);

@@ -1,6 +1,5 @@
 import { isIpv4, isIpv6, isNameAddress, parseIpv4, shortIpv6, splitPort } from '../contract/address.ts';
-import { stripLeadingZeros } from '../rules/address-slip.ts';
-import { isMachineAddress } from '../rules/addresses.ts';
+import { isMachineAddress, stripLeadingZeros } from '../rules/addresses.ts';
 import { schemaDefinitions, topLevelSchemas } from '../schema/cluster-yaml.ts';
 
 /**

@@ -1,9 +1,8 @@
 import { readConfValue } from '../rules/conf-values.ts';
-import { normalizeHostKey } from '../rules/host-key.ts';
+import { normalizeHostKey } from '../rules/ssh.ts';
 import { topLevelSchemas } from '../schema/cluster-yaml.ts';
 import schema from '../schema/keys.json' with { type: 'json' };
 import { isConfMappingKind, resolveSchemaRef, type SchemaNode, schemaOfKey, schemaTypes } from '../schema/keys.ts';
-import type { TextEdit } from '../source/edit.ts';
 import {
   childNode,
   integerValue,
@@ -13,11 +12,17 @@ import {
   textValue,
   type YamlNode,
 } from '../source/node.ts';
-import type { Span } from '../source/span.ts';
+import type { Span, TextEdit } from '../source/span.ts';
 import { parseIpAddress, parseMachineAddress } from './address.ts';
-import { allowsEmptyMapping, type CleanValue, normalizeScalar } from './clean-value.ts';
-import { normalizeKind, trimDelimiters } from './kinds.ts';
-import { isCleanList, parseScalar, toInlineYaml } from './yaml-text.ts';
+import {
+  allowsEmptyMapping,
+  type CleanValue,
+  isCleanList,
+  normalizeScalar,
+  parseScalar,
+  toInlineYaml,
+} from './clean-value.ts';
+import { normalizeKind, trimDelimiters } from './value-kinds.ts';
 
 /** The place of a value that was written in another form, and the clean form in which it was read. */
 export interface NormalizedValue {

@@ -1,8 +1,7 @@
 import { renamedKeys } from '../rules/renamed-keys.ts';
 import { isConfMappingKind, type SchemaNode, schemaTypes } from '../schema/keys.ts';
-import { caseInsensitivePattern } from './amounts.ts';
 import { allowsEmptyMapping, FOLLOWER_WORDS, kindOfNumber, NONE_WORDS } from './clean-value.ts';
-import { patternOfKind, patternWithDelimiters } from './kinds.ts';
+import { caseInsensitivePattern, patternOfKind, patternWithDelimiters } from './value-kinds.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 

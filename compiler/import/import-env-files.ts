@@ -1,10 +1,17 @@
 import { BE_PORT_VARIABLES } from '../emit/env-files.ts';
 import { type BePortName, bePortNames, defaultPort, type FePortName, fePortNames } from '../ports/names.ts';
-import { agreedNumber, agreedValue, type EnvClaim, envClaims } from './agreement.ts';
-import { type ContainerEnv, extraContainerEnv } from './environment.ts';
-import { describeUnimportedLines } from './left-out.ts';
+import {
+  agreedNumber,
+  agreedValue,
+  type ContainerEnv,
+  describeUnimportedLines,
+  type EnvClaim,
+  type EnvFile,
+  envClaims,
+  extraContainerEnv,
+  parseEnvFile,
+} from './env-file.ts';
 import { type PlainMapping, withoutEmptyValues } from './mapping.ts';
-import { type EnvFile, parseEnvFile } from './read-env.ts';
 import { type ImportResult, type NodeOrigins, writeClusterYaml } from './write.ts';
 
 interface TextFile {

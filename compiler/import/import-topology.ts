@@ -1,4 +1,5 @@
 import { parseDocument, visit } from 'yaml';
+import { parseIpAddress } from '../forms/address.ts';
 import { parseAsSchemaValue } from '../forms/clean-value.ts';
 import { defaultPort, fePortNames } from '../ports/names.ts';
 import { detectUnimportableFile } from '../rules/other-tools.ts';
@@ -6,16 +7,20 @@ import { schemaDefinitions, topLevelSchemas } from '../schema/cluster-yaml.ts';
 import { parseClusterYaml } from '../source/parse.ts';
 import { lineNumberAt } from '../source/span.ts';
 import { serversOfInventory } from './ansible-inventory.ts';
-import { groupByKey } from './grouped.ts';
-import { isIniInventory, readIniInventory } from './ini-inventory.ts';
 import { AnsibleInventory } from './inventory.ts';
-import { ImportLedger } from './ledger.ts';
+import { groupByKey, ImportLedger } from './ledger.ts';
 import { HostEntryBuilder } from './machine-entry.ts';
-import { asPlainMapping, type PlainMapping } from './mapping.ts';
-import { ImportError, type ImportedServer, isFeRole, nodeKindOfRole } from './server.ts';
-import { isStarGoTopology, serversOfTopology } from './stargo-topology.ts';
+import { asPlainMapping, isPlainMapping, type PlainMapping } from './mapping.ts';
+import { isIniInventory, readIniInventory, readYamlInventory } from './read-inventory.ts';
+import {
+  feRoleFromWord,
+  ImportError,
+  type ImportedRole,
+  type ImportedServer,
+  isFeRole,
+  nodeKindOfRole,
+} from './server.ts';
 import { type FoundCluster, type ImportResult, writeClusterYaml } from './write.ts';
-import { readYamlInventory } from './yaml-inventory.ts';
 
 /** Whether the text is a topology or an inventory rather than an env file. */
 export const isTopology = (text: string): boolean =>
@@ -114,4 +119,40 @@ function describeCluster(
     fe_ports: Object.fromEntries(ports),
     hosts,
   };
+}
+
+const STARGO_SERVER_LISTS: Readonly<Record<string, ImportedRole>> = {
+  fe_servers: 'fe',
+  be_servers: 'be',
+  cn_servers: 'cn',
+};
+
+/** An inventory may have a group `fe_servers` too, but not as a list. */
+const isStarGoTopology = (root: PlainMapping): boolean =>
+  Object.keys(STARGO_SERVER_LISTS).some(part => Object.hasOwn(root, part) && !isGroup(root[part]));
+
+const isGroup = (value: unknown): boolean =>
+  value === '' || ['hosts', 'children', 'vars'].some(key => key in asPlainMapping(value));
+
+/**
+ * Finds the servers in a topology of StarGo.
+ * @throws Unclear if an entry names no machine
+ */
+function serversOfTopology(root: PlainMapping, ledger: ImportLedger): ImportedServer[] {
+  const isRead = ([part, value]: [string, unknown]): boolean =>
+    Object.hasOwn(STARGO_SERVER_LISTS, part) || (part === 'global' && isPlainMapping(value));
+  const others = Object.entries(root).filter(entry => !isRead(entry));
+  ledger.enter({ part: 'the file', machine: null }, Object.fromEntries(others));
+  const shared = ledger.enter({ part: 'global', machine: null }, asPlainMapping(root['global']));
+  return Object.entries(STARGO_SERVER_LISTS).flatMap(([part, kind]) =>
+    [root[part] || []].flat().map((entry, index): ImportedServer => {
+      const { host, ...keys } = isPlainMapping(entry) ? entry : { host: entry };
+      if (typeof host !== 'string' || host === '')
+        throw new ImportError(`Entry ${index + 1} of ${part} has no \`host\`.`);
+      const address = parseIpAddress(host) ?? host;
+      const settings = [...ledger.enter({ part, machine: address }, keys), ...shared];
+      const role = kind === 'fe' ? ledger.take(settings, ['role'], feRoleFromWord) : undefined;
+      return { role: role ?? kind, address, origin: part, settings };
+    }),
+  );
 }

@@ -1,4 +1,3 @@
-import { groupByKey } from './grouped.ts';
 import { asPlainMapping, isPlainMapping, type PlainMapping } from './mapping.ts';
 
 /** One key and its value in another tool's file. */
@@ -96,4 +95,15 @@ export class ImportLedger {
     });
     return [...this.notes, ...alike];
   }
+}
+
+/** `Map.groupBy`, which Node 20 lacks. */
+export function groupByKey<T>(all: Iterable<T>, keyOf: (one: T) => string): Map<string, T[]> {
+  const groups = new Map<string, T[]>();
+  for (const one of all) {
+    const group = groups.get(keyOf(one)) ?? [];
+    group.push(one);
+    groups.set(keyOf(one), group);
+  }
+  return groups;
 }

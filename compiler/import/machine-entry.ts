@@ -1,11 +1,10 @@
-import { type CleanValue, parseAsSchemaValue } from '../forms/clean-value.ts';
-import { parseScalar } from '../forms/yaml-text.ts';
+import { type CleanValue, parseAsSchemaValue, parseScalar } from '../forms/clean-value.ts';
 import { type BePortName, bePortNames, defaultPort } from '../ports/names.ts';
 import { confKeyRefusal } from '../rules/conf.ts';
 import { folderOfInstance } from '../rules/folders.ts';
 import { schemaDefinitions } from '../schema/cluster-yaml.ts';
 import type { SchemaNode } from '../schema/keys.ts';
-import { SSH_KEY_SYNONYMS } from '../schema/misplaced.ts';
+import { SSH_KEY_SYNONYMS } from '../schema/misplaced-keys.ts';
 import type { ImportLedger } from './ledger.ts';
 import { type PlainMapping, withoutEmptyValues } from './mapping.ts';
 import { type ImportedServer, isFeRole } from './server.ts';

@@ -1,24 +1,19 @@
 /** The one writer of cluster.yaml for env files, topologies, inventories and running clusters. */
+
 import { Document, isPair, isScalar, parseDocument, type Scalar, visit } from 'yaml';
-import { abbreviateList, plural } from '../diagnostics/counted.ts';
 import type { Diagnostic } from '../diagnostics/diagnostic.ts';
-import { replaceControlCharacters } from '../diagnostics/visible.ts';
+import { replaceControlCharacters } from '../diagnostics/sanitize.ts';
+import { abbreviateList, plural } from '../diagnostics/wording.ts';
+import { canonicalJson } from '../emit/declared-digests.ts';
 import { formatUnchecked } from '../forms/format.ts';
 import type { Cluster } from '../model/cluster.ts';
 import { defaultPort, type FePortName, fePortNames } from '../ports/names.ts';
 import { readCluster } from '../read.ts';
 import { RECOMMENDED_RELEASE } from '../releases/release-table.ts';
+import { holdsSecret, suggestEnvName } from '../rules/secret-detection.ts';
 import { topLevelSchemas } from '../schema/cluster-yaml.ts';
 import { lineNumberAt } from '../source/span.ts';
-import { asPlainMapping, type PlainMapping, withoutEmptyValues } from './mapping.ts';
-import {
-  extractSettingLines,
-  isOptionalSetting,
-  type SettingLine,
-  secretNotes,
-  withSecretsAsVariables,
-} from './setting-lines.ts';
-import { factorOutDefaults } from './short-hosts.ts';
+import { asPlainMapping, isPlainMapping, type PlainMapping, withoutEmptyValues } from './mapping.ts';
 
 /** Where the import found each kind of node of a machine: `group fe`, `SHOW BACKENDS`. */
 export type NodeOrigins = Readonly<Partial<Record<'fe' | 'be' | 'cn', string>>>;
@@ -198,4 +193,146 @@ const machinesOf = ({ hosts, master_host }: Cluster, found: FoundCluster): Impor
       ...(bes === be.length ? [] : [`CN (${origins.cn})`]),
     ];
     return { address, nodes: nodes.join(', ') };
+  });
+
+/** Keys whose lines at a host are merged with those in `defaults`. */
+const MERGED_KEYS: ReadonlySet<string> = new Set([
+  'ports',
+  'fe_conf',
+  'be_conf',
+  'fe_env',
+  'be_env',
+  'fe_secrets',
+  'be_secrets',
+  'fe_files',
+  'be_files',
+]);
+
+/** The keys that `defaults` may have for all hosts, in the order in which they are written. */
+const DEFAULTS_KEYS = [
+  'deploy_dir',
+  'be',
+  'ports',
+  'labels',
+  'resources',
+  'ulimits',
+  'fe_conf',
+  'be_conf',
+  'fe_java_options',
+  'be_java_options',
+  'fe_env',
+  'be_env',
+  'fe_secrets',
+  'be_secrets',
+  'fe_files',
+  'be_files',
+  'extra_hosts',
+  'run_as',
+  'folders',
+  'ssh',
+];
+
+/**
+ * Shortens the host entries without changing their meaning: values that all machines share move into `defaults`, and an
+ * entry with no other keys becomes a bare address.
+ */
+export function factorOutDefaults(entries: readonly PlainMapping[]): {
+  readonly defaults: PlainMapping;
+  readonly hosts: readonly unknown[];
+} {
+  const shared = withoutEmptyValues(Object.fromEntries(DEFAULTS_KEYS.map(key => [key, sharedValue(key, entries)])));
+  // If most machines have no FE, make that the default and mark the few that have one.
+  const hasFewFes = entries.filter(({ fe }) => fe === 'none').length > entries.length / 2;
+  const hosts = entries.map(entry => {
+    const own = Object.entries(entry).map(([key, value]) => {
+      if (shared[key] === undefined || !appliesToHost(key, entry)) return [key, value];
+      return [
+        key,
+        MERGED_KEYS.has(key) ? withoutSharedLines(asPlainMapping(value), asPlainMapping(shared[key])) : undefined,
+      ];
+    });
+    const { address, fe, be, cn, ...others } = Object.fromEntries(own);
+    const role = !hasFewFes ? fe : fe === 'none' ? undefined : (fe ?? 'follower');
+    const short = withoutEmptyValues({ address, fe: role, be, cn, ...others });
+    return Object.keys(short).length === 1 ? address : short;
+  });
+  return { defaults: { ...(hasFewFes && { fe: 'none' }), ...shared }, hosts };
+}
+
+function sharedValue(key: string, entries: readonly PlainMapping[]): unknown {
+  const [first, ...others] = entries.filter(entry => appliesToHost(key, entry)).map(entry => entry[key]);
+  if (others.length === 0) return undefined;
+  if (!MERGED_KEYS.has(key))
+    return others.every(other => canonicalJson(other) === canonicalJson(first)) ? first : undefined;
+  const lines = Object.entries(asPlainMapping(first));
+  return Object.fromEntries(
+    lines.filter(([name, value]) => others.every(other => asPlainMapping(other)[name] === value)),
+  );
+}
+
+/** Settings of FEs mean nothing on a machine without one. Those of BEs also reach a compute node. */
+function appliesToHost(key: string, { fe, be, cn }: PlainMapping): boolean {
+  if (key.startsWith('fe_')) return fe !== 'none';
+  if (key === 'be') return be !== 'none';
+  if (key.startsWith('be_') || key === 'ports') return be !== 'none' || cn !== undefined;
+  return key !== 'resources' || fe !== 'none';
+}
+
+const withoutSharedLines = (lines: PlainMapping, shared: PlainMapping): PlainMapping =>
+  Object.fromEntries(Object.entries(lines).filter(([name]) => !Object.hasOwn(shared, name)));
+
+/** A line below a key of a host, such as `fe_conf`, or below that key of one of its instances. */
+interface SettingLine {
+  readonly key: string;
+  readonly name: string;
+  readonly value: unknown;
+}
+
+const KEYS_WITH_LINES = /^((fe|be)_(conf|env|secrets)|folders|ulimits)$/;
+
+/** Whether an import may drop the line: the cluster keeps its machines, its data and its kind of storage without it. */
+const isOptionalSetting = ({ key, name }: SettingLine): boolean =>
+  KEYS_WITH_LINES.test(key) && (key === 'folders' ? name.endsWith('_log') : name !== 'run_mode');
+
+/** Takes some lines out of the entry of a host, also those of its instances. */
+function extractSettingLines(
+  entry: PlainMapping,
+  isTaken: (line: SettingLine) => boolean,
+): { rest: PlainMapping; taken: SettingLine[] } {
+  const taken: SettingLine[] = [];
+  const restOf = (keys: PlainMapping): PlainMapping =>
+    withoutEmptyValues(Object.fromEntries(Object.entries(keys).map(([key, value]) => [key, restBelow(key, value)])));
+  const restBelow = (key: string, below: unknown): unknown => {
+    if (key === 'instances' && Array.isArray(below)) return below.map(restOf);
+    if (!isPlainMapping(below)) return below;
+    if (key === 'be') return restOf(below);
+    // An emptied `cn` becomes `true`, so that the compute node is not lost.
+    if (key === 'cn') return orTrue(restOf(below));
+    if (!KEYS_WITH_LINES.test(key)) return below;
+    const lines = Object.entries(below).map(([name, value]) => ({ key, name, value }));
+    taken.push(...lines.filter(isTaken));
+    return Object.fromEntries(lines.filter(line => !isTaken(line)).map(({ name, value }) => [name, value]));
+  };
+  return { rest: restOf(entry), taken };
+}
+
+const orTrue = (keys: PlainMapping): PlainMapping | true => Object.keys(keys).length === 0 || keys;
+
+/** Replaces each secret by the name of a variable of the run, because cluster.yaml is in git. */
+function withSecretsAsVariables(entry: PlainMapping): PlainMapping {
+  const { rest, taken } = extractSettingLines(
+    entry,
+    ({ key, name, value }) => /_(conf|env)$/.test(key) && holdsSecret(name, String(value)),
+  );
+  const variables = (kind: string): PlainMapping =>
+    Object.fromEntries(taken.filter(({ key }) => key.startsWith(kind)).map(({ name }) => [name, suggestEnvName(name)]));
+  return withoutEmptyValues({ ...rest, fe_secrets: variables('fe'), be_secrets: variables('be') });
+}
+
+/** Returns a sentence for the FEs and one for the BEs, if they have secrets. */
+const secretNotes = (entries: readonly PlainMapping[]): string[] =>
+  (['fe', 'be'] as const).flatMap(kind => {
+    const variables = new Set(entries.flatMap(entry => Object.values(asPlainMapping(entry[`${kind}_secrets`]))));
+    const names = [...variables].join(', ');
+    return names === '' ? [] : [`Give the deploy the secrets of the ${kind.toUpperCase()}s as ${names}.`];
   });

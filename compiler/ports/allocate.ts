@@ -1,11 +1,17 @@
 import type { BeIndex, BePorts, FePorts } from '../contract/cluster-json.ts';
-import { capitalize } from '../diagnostics/capital.ts';
-import type { SourceFinding } from '../diagnostics/finding.ts';
-import { uniqueBy } from '../diagnostics/unique.ts';
+import { jsonField, jsonList } from '../contract/unchecked-json.ts';
+import { type SourceFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
+import { capitalize } from '../diagnostics/wording.ts';
 import type { Located, Span } from '../source/span.ts';
-import { isEphemeralPort } from './client-ports.ts';
-import { type BePortName, beLabel, bePortNames, defaultPort, type FePortName, fePortNames } from './names.ts';
-import { beInstanceKey, type PreviousPorts } from './previous.ts';
+import {
+  type BePortName,
+  beLabel,
+  bePortNames,
+  defaultPort,
+  type FePortName,
+  fePortNames,
+  isEphemeralPort,
+} from './names.ts';
 
 /** The ports in cluster.yaml, without any defaults. */
 export interface PortRequest {
@@ -197,4 +203,45 @@ function movedPorts(address: string, { index, at }: InstanceRequest, moved: read
     message: `${capitalize(beLabel(index))} of ${address} gets ${ports}: the default is taken.`,
     hint: 'generated/cluster.json keeps the ports from now on; to choose others, write them under `ports`.',
   };
+}
+
+/** The ports that the previous cluster.json assigned. */
+interface PreviousPorts {
+  readonly fe: Partial<FePorts>;
+  /** Keyed by `beInstanceKey`. */
+  readonly be: ReadonlyMap<string, Partial<BePorts>>;
+}
+
+const beInstanceKey = (address: string, index: BeIndex): string => `${address}/${index}`;
+
+/**
+ * Reads the ports from a previous cluster.json of any release, and ignores everything that is not a valid port.
+ * @param previous parsed JSON, or undefined if there is none
+ * @param tried true if these ports were never deployed; then only BEs that share a machine keep theirs
+ */
+export function readPreviousPorts(previous: unknown, tried = false): PreviousPorts {
+  const be = new Map<string, Partial<BePorts>>();
+  for (const host of jsonList(previous, 'hosts')) {
+    const address = jsonField(host, 'address');
+    const services = jsonList(host, 'be');
+    if (tried && services.length < 2) continue;
+    for (const service of services) {
+      const index = jsonField(service, 'index');
+      if (typeof address !== 'string' || (typeof index !== 'number' && index !== 'cn')) continue;
+      be.set(beInstanceKey(address, index), portsOf(jsonField(service, 'ports'), bePortNames));
+    }
+  }
+  return { fe: tried ? {} : portsOf(jsonField(previous, 'fe_ports'), fePortNames), be };
+}
+
+function portsOf<Name extends keyof FePorts | BePortName>(
+  value: unknown,
+  names: readonly Name[],
+): Partial<Record<Name, number>> {
+  const ports: Partial<Record<Name, number>> = {};
+  for (const name of names) {
+    const port = jsonField(value, name);
+    if (typeof port === 'number' && Number.isInteger(port) && port >= 1 && port <= 65535) ports[name] = port;
+  }
+  return ports;
 }

@@ -1,5 +1,5 @@
+import { isAtLeast, seriesOf } from './compare.ts';
 import defaults from './fe-defaults.json' with { type: 'json' };
-import { isAtLeast, seriesOf } from './order.ts';
 import { RELEASE_SERIES } from './release-table.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { nearestMatch } from '../diagnostics/nearest.ts';
+import { knownSeries } from './compare.ts';
 import options from './jvm-options.json' with { type: 'json' };
-import { knownSeries } from './order.ts';
 import { RELEASE_SERIES } from './release-table.ts';
 
 /** Returns the major version of the JDK in the images of a release. A series newer than the table has the newest. */

@@ -1,9 +1,15 @@
 import type { BackupSettings } from '../contract/cluster-json.ts';
-import type { SourceFinding } from '../diagnostics/finding.ts';
+import type { SourceFinding } from '../diagnostics/diagnostic.ts';
 import { topLevelSchemas } from '../schema/cluster-yaml.ts';
 import { applyDefaults } from '../schema/settings.ts';
-import { checkBucketSettings, hasRegionOrEndpoint, hasS3Keys, NO_REGION_OR_ENDPOINT } from './bucket.ts';
-import { hasUnnamedFolder, UNNAMED_FOLDER_MESSAGE } from './bucket-address.ts';
+import {
+  checkBucketSettings,
+  hasRegionOrEndpoint,
+  hasS3Keys,
+  hasUnnamedFolder,
+  NO_REGION_OR_ENDPOINT,
+  UNNAMED_FOLDER_MESSAGE,
+} from './bucket.ts';
 import type { ClusterDraft } from './draft.ts';
 
 export function backupSettingsOf({ backup }: ClusterDraft): BackupSettings | null {

@@ -1,9 +1,15 @@
-import type { SourceFinding } from '../diagnostics/finding.ts';
+import { type SourceFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
-import { uniqueBy } from '../diagnostics/unique.ts';
-import { type ConfFile, knownConfKeys, sessionVariables } from '../releases/conf-names.ts';
-import { knownSqlVariables, NON_GLOBAL_VARIABLES } from '../releases/variables.ts';
-import type { ConfLine, ConfLines } from '../schema/settings.ts';
+import { isAtLeast, seriesOf } from '../releases/compare.ts';
+import {
+  type ConfFile,
+  knownConfKeys,
+  knownSqlVariables,
+  NON_GLOBAL_VARIABLES,
+  sessionVariables,
+} from '../releases/known-settings.ts';
+import { IRREVERSIBLE_SETTINGS } from '../releases/release-table.ts';
+import { type ConfLine, type ConfLines, confValueText } from '../schema/settings.ts';
 import { confKeyRefusal, isCompilerOwnedKey } from './conf.ts';
 import type { ClusterDraft } from './draft.ts';
 import { isStorageKey } from './storage-conf.ts';
@@ -56,3 +62,15 @@ function checkVariable({ name, key: at }: ConfLine): SourceFinding[] {
     return [{ code: 'E_VALUE', at, message, hint: hint ?? 'A name has lower-case letters, digits and `_`.' }];
   return hint === undefined ? [] : [{ code: 'W_VARIABLE', at, message, hint }];
 }
+
+/** Warns of settings with which BEs write data that older releases cannot read. */
+export const checkIrreversibleSettings = ({ hosts, starrocks: { version } }: ClusterDraft): SourceFinding[] =>
+  hosts
+    .flatMap(({ be_conf }) => be_conf)
+    .flatMap(({ name, key, value }): SourceFinding[] => {
+      const found = IRREVERSIBLE_SETTINGS.find(one => one.name === name);
+      if (found === undefined || confValueText(value) !== found.value || !isAtLeast(version?.value ?? '', found.since))
+        return [];
+      const message = `With \`${name}\`, BEs write data that releases before ${seriesOf(found.since)} cannot read: there is no way back, also after the line is gone.`;
+      return [{ code: 'W_CONF_KEY', at: key, message, hint: 'Delete the line now if you may want to go back.' }];
+    });

@@ -1,4 +1,4 @@
-import type { SourceFinding } from '../diagnostics/finding.ts';
+import type { SourceFinding } from '../diagnostics/diagnostic.ts';
 import { splitJavaOptions } from '../emit/conf.ts';
 import { starRocksHome } from '../emit/service-folders.ts';
 import { isFeDefault } from '../releases/fe-default.ts';
@@ -6,8 +6,7 @@ import type { ConfLines } from '../schema/settings.ts';
 import { textValue } from '../source/node.ts';
 import { isCompilerOwnedKey, MAX_CONF_VALUE_LENGTH } from './conf.ts';
 import { acceptsMount, containerConfFolder, containerFiles } from './container-files.ts';
-import type { ClusterDraft } from './draft.ts';
-import { checkEachHost } from './each-host.ts';
+import { type ClusterDraft, checkEachHost } from './draft.ts';
 
 type Kind = 'fe' | 'be';
 

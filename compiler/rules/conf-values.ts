@@ -1,13 +1,11 @@
-import type { MessageAndHint, SourceFinding } from '../diagnostics/finding.ts';
-import { parseDurationMs } from '../forms/amounts.ts';
-import { normalizeKind } from '../forms/kinds.ts';
-import { type ConfValueKind, confValueKind, maxConfInteger } from '../releases/conf-names.ts';
+import type { MessageAndHint, SourceFinding } from '../diagnostics/diagnostic.ts';
+import { normalizeKind, parseBooleanWord, parseDurationMs } from '../forms/value-kinds.ts';
+import { type ConfValueKind, confValueKind, maxConfInteger } from '../releases/known-settings.ts';
 import type { ConfMappingKind } from '../schema/keys.ts';
 import { type ConfLines, confValueText } from '../schema/settings.ts';
 import { isCompilerOwnedKey, MAX_CONF_VALUE_LENGTH } from './conf.ts';
 import type { ClusterDraft } from './draft.ts';
 import { parseSize } from './size.ts';
-import { parseBooleanWord } from './truth-word.ts';
 
 /** The result of checking a conf value. Both fields are absent if StarRocks reads the value as intended. */
 export interface ConfValueReading {

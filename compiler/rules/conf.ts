@@ -1,19 +1,17 @@
-import type { MessageAndHint, SourceFinding } from '../diagnostics/finding.ts';
+import type { MessageAndHint, SourceFinding } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
-import { normalizeKind } from '../forms/kinds.ts';
+import { normalizeKind, parseBooleanWord } from '../forms/value-kinds.ts';
 import { bePortNames, fePortNames } from '../ports/names.ts';
-import { type ConfFile, STRICT_BOOLEAN_KEYS } from '../releases/conf-names.ts';
-import { isAtLeast } from '../releases/order.ts';
+import { isAtLeast } from '../releases/compare.ts';
+import { type ConfFile, STRICT_BOOLEAN_KEYS } from '../releases/known-settings.ts';
 import { type ConfLine, type ConfLines, confLinesAsRecord, confValueText } from '../schema/settings.ts';
 import type { YamlNode } from '../source/node.ts';
 import type { Span } from '../source/span.ts';
-import type { ClusterDraft, DraftHost } from './draft.ts';
+import { asksForSharedData, type ClusterDraft, type DraftHost } from './draft.ts';
 import { isReservedEnvName } from './environment.ts';
 import { hintForJavaOptsLine } from './java-options.ts';
-import { asksForSharedData } from './run-mode.ts';
-import { checkPlaintextConfSecrets, confSecrets } from './secret-conf.ts';
+import { checkPlaintextConfSecrets, confSecrets } from './secret-detection.ts';
 import { checkStorageSecrets, isStorageKey, sharedDataHint } from './storage-conf.ts';
-import { parseBooleanWord } from './truth-word.ts';
 
 /** Keys that the compiler writes itself, each with the hint for the user. */
 const COMPILER_OWNED_KEYS: ReadonlyMap<string, string> = new Map(

@@ -1,12 +1,11 @@
-import type { MessageAndHint, SourceFinding } from '../diagnostics/finding.ts';
+import type { MessageAndHint, SourceFinding } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
 import { starRocksHome } from '../emit/service-folders.ts';
 import type { ContainerFile } from '../model/cluster.ts';
 import type { ConfLines } from '../schema/settings.ts';
 import { textValue } from '../source/node.ts';
-import type { ClusterDraft } from './draft.ts';
-import { checkEachHost } from './each-host.ts';
-import { fileTextHasSecret, secretInGitFinding } from './secret-conf.ts';
+import { type ClusterDraft, checkEachHost } from './draft.ts';
+import { fileTextHasSecret, secretInGitFinding } from './secret-detection.ts';
 
 type Kind = 'fe' | 'be' | 'alertmanager';
 

@@ -1,4 +1,5 @@
 import type { BeIndex, FeRole } from '../contract/cluster-json.ts';
+import type { SourceFinding } from '../diagnostics/diagnostic.ts';
 import {
   BE_SCHEMA,
   CLUSTER_SCHEMA,
@@ -11,6 +12,7 @@ import {
 import {
   type ConfLines,
   confLinesOf,
+  confValueText,
   firstWrittenNode,
   type LocatedValues,
   mergeMappings,
@@ -19,7 +21,6 @@ import {
 } from '../schema/settings.ts';
 import { booleanValue, childNode, listItems, textValue, type YamlNode } from '../source/node.ts';
 import { FILE_START, type Located, type Span } from '../source/span.ts';
-import { asksForSharedData } from './run-mode.ts';
 
 /**
  * cluster.yaml as the rules read it: with the defaults merged into each host, and with the place of every value. A
@@ -223,3 +224,31 @@ function withComputeNode(bes: Bes, cn: NodeLayers, of: { conf: NodeLayers; at: S
   };
   return { ...bes, be: [...bes.be, node], be_conf: [...bes.be_conf, ...be_conf] };
 }
+
+/**
+ * Runs a check on each host. Entries that are a bare address all have the same settings, and there may be thousands, so
+ * once one of them passes, the others are skipped.
+ * @param check must pass or fail regardless of the address
+ */
+export function checkEachHost(
+  { root, hosts }: ClusterDraft,
+  check: (host: DraftHost) => SourceFinding[],
+): SourceFinding[] {
+  const entries = listItems(childNode(root, 'hosts'));
+  const findings: SourceFinding[] = [];
+  let defaultsPass = false;
+  for (const [position, host] of hosts.entries()) {
+    const hasOnlyDefaults = entries[position]?.kind === 'scalar';
+    if (hasOnlyDefaults && defaultsPass) continue;
+    const found = check(host);
+    if (hasOnlyDefaults) defaultsPass = found.length === 0;
+    for (const finding of found) findings.push(finding);
+  }
+  return findings;
+}
+
+/**
+ * Whether the conf lines set a `run_mode` other than `shared_nothing`. Any other value may be a misspelt `shared_data`.
+ */
+export const asksForSharedData = (conf: ConfLines): boolean =>
+  conf.some(line => line.name === 'run_mode' && !/^shared.?nothing$/i.test(confValueText(line.value)));

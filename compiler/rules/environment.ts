@@ -1,8 +1,7 @@
-import type { MessageAndHint, SourceFinding } from '../diagnostics/finding.ts';
+import type { MessageAndHint, SourceFinding } from '../diagnostics/diagnostic.ts';
 import type { ConfLines } from '../schema/settings.ts';
-import type { ClusterDraft } from './draft.ts';
-import { checkEachHost } from './each-host.ts';
-import { checkPlaintextEnvSecrets, envSecrets } from './secret-conf.ts';
+import { type ClusterDraft, checkEachHost } from './draft.ts';
+import { checkPlaintextEnvSecrets, envSecrets } from './secret-detection.ts';
 
 /** The keys of cluster.yaml that hold environment variables. */
 type Owner = `${'fe' | 'be'}_${'env' | 'secrets'}`;

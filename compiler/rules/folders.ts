@@ -1,12 +1,11 @@
 import { isNameAddress } from '../contract/address.ts';
 import type { BeIndex } from '../contract/cluster-json.ts';
-import type { SourceFinding } from '../diagnostics/finding.ts';
+import type { SourceFinding } from '../diagnostics/diagnostic.ts';
 import { beFolderName, stateFolderBeside } from '../emit/service-folders.ts';
 import { beLabel } from '../ports/names.ts';
 import type { Located, Span } from '../source/span.ts';
 import { isLoopback } from './addresses.ts';
-import { type ClusterDraft, type DraftHost, hostMessagePrefix } from './draft.ts';
-import { checkEachHost } from './each-host.ts';
+import { type ClusterDraft, checkEachHost, type DraftHost, hostMessagePrefix } from './draft.ts';
 import { parseLocatedSize } from './size.ts';
 
 type FolderName = keyof DraftHost['folders'];

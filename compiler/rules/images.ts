@@ -1,6 +1,6 @@
 import { shortIpv6, splitPort } from '../contract/address.ts';
 import type { RegistryLogin } from '../contract/cluster-json.ts';
-import type { SourceFinding } from '../diagnostics/finding.ts';
+import type { SourceFinding } from '../diagnostics/diagnostic.ts';
 import { toolKinds } from '../monitoring/tool-kinds.ts';
 import { RECOMMENDED_RELEASE, UNUSABLE_RELEASES } from '../releases/release-table.ts';
 import { type ClusterValues, topLevelSchemas } from '../schema/cluster-yaml.ts';

@@ -1,6 +1,6 @@
 import { isIpv6, shortIpv6 } from '../contract/address.ts';
-import type { SourceFinding } from '../diagnostics/finding.ts';
-import { isAtLeast, isRelease } from '../releases/order.ts';
+import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import { isAtLeast, isRelease } from '../releases/compare.ts';
 import { childNode, listItems, textValue } from '../source/node.ts';
 import { isMachineAddress } from './addresses.ts';
 import type { ClusterDraft } from './draft.ts';

@@ -1,17 +1,16 @@
-import { joinWithAnd } from '../diagnostics/counted.ts';
-import type { SourceFinding } from '../diagnostics/finding.ts';
-import { uniqueBy } from '../diagnostics/unique.ts';
+import { type SourceFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
+import { joinWithAnd } from '../diagnostics/wording.ts';
 import { renderBeConf, renderFeConf, splitJavaOptions } from '../emit/conf.ts';
 import { starRocksHome } from '../emit/service-folders.ts';
 import { parseAsSchemaValue } from '../forms/clean-value.ts';
+import { isRelease, seriesOf } from '../releases/compare.ts';
 import { type JvmOptionProblem, javaVersionOf, jvmOptionProblems } from '../releases/java.ts';
-import { isRelease, seriesOf } from '../releases/order.ts';
 import { schemaDefinitions } from '../schema/cluster-yaml.ts';
 import { textValue } from '../source/node.ts';
 import type { Located } from '../source/span.ts';
 import type { ClusterDraft, DraftHost } from './draft.ts';
 import { isReadByJvm } from './environment.ts';
-import { secretProperties } from './secret-conf.ts';
+import { secretProperties } from './secret-detection.ts';
 
 type Kind = 'fe' | 'be';
 

@@ -1,9 +1,8 @@
-import type { SourceFinding } from '../diagnostics/finding.ts';
+import type { SourceFinding } from '../diagnostics/diagnostic.ts';
 import { splitJavaOptions } from '../emit/conf.ts';
 import { beLabel } from '../ports/names.ts';
 import type { Located } from '../source/span.ts';
-import { type ClusterDraft, type DraftHost, hostMessagePrefix } from './draft.ts';
-import { checkEachHost } from './each-host.ts';
+import { type ClusterDraft, checkEachHost, type DraftHost, hostMessagePrefix } from './draft.ts';
 import { gibibyte, mebibyte, parseLocatedSize, parsePercentage, parseSize, renderSize } from './size.ts';
 
 /** The memory of a machine, divided among its services. */

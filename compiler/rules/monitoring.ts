@@ -1,12 +1,12 @@
-import type { SourceFinding } from '../diagnostics/finding.ts';
+import type { SourceFinding } from '../diagnostics/diagnostic.ts';
 import type { MonitoringSettings } from '../model/cluster.ts';
 import { mapMonitoringKinds } from '../monitoring/tool-kinds.ts';
 import { topLevelSchemas } from '../schema/cluster-yaml.ts';
 import { applyDefaults, type ConfLines } from '../schema/settings.ts';
 import { textValue } from '../source/node.ts';
 import type { Located } from '../source/span.ts';
+import { checkIsAmongHosts } from './addresses.ts';
 import { checkFileEntries, containerFiles } from './container-files.ts';
-import { checkIsAmongHosts } from './declared-host.ts';
 import type { ClusterDraft } from './draft.ts';
 
 /** Returns the monitoring settings if this address is the monitoring host; otherwise null. */

@@ -1,4 +1,4 @@
-import type { SourceFinding } from '../diagnostics/finding.ts';
+import type { SourceFinding } from '../diagnostics/diagnostic.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
 import { FILE_START, type Span } from '../source/span.ts';
 

@@ -1,7 +1,7 @@
-import type { SourceFinding } from '../diagnostics/finding.ts';
+import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import { parseBooleanWord } from '../forms/value-kinds.ts';
 import type { ClusterDraft } from './draft.ts';
-import { isEnvVariableName } from './secret-conf.ts';
-import { parseBooleanWord } from './truth-word.ts';
+import { isEnvVariableName } from './secret-detection.ts';
 
 /** Ends the hint about a secret in cluster.yaml. */
 export const CHANGE_SECRET_HINT = 'if this is a real one and was committed, change it.';

@@ -1,11 +1,10 @@
 import { isIpv6, isNameAddress, splitPort } from '../contract/address.ts';
-import type { SourceFinding } from '../diagnostics/finding.ts';
+import type { SourceFinding } from '../diagnostics/diagnostic.ts';
 import type { ClientProxy } from '../model/cluster.ts';
 import { topLevelSchemas } from '../schema/cluster-yaml.ts';
 import { applyDefaults } from '../schema/settings.ts';
 import type { Located } from '../source/span.ts';
-import { checkMachineAddress, isLoopback, isMachineAddress } from './addresses.ts';
-import { checkIsAmongHosts } from './declared-host.ts';
+import { checkIsAmongHosts, checkMachineAddress, isLoopback, isMachineAddress } from './addresses.ts';
 import type { ClusterDraft } from './draft.ts';
 
 const namedOn = (address: string, { clients }: ClusterDraft): Located<string> | undefined =>

@@ -1,4 +1,4 @@
-import type { SourceFinding } from '../diagnostics/finding.ts';
+import type { SourceFinding } from '../diagnostics/diagnostic.ts';
 import type { MapEntry, YamlNode } from '../source/node.ts';
 import type { Span } from '../source/span.ts';
 

@@ -1,10 +1,10 @@
 import type { BucketSettings } from '../contract/cluster-json.ts';
-import type { SourceFinding } from '../diagnostics/finding.ts';
-import { normalizeKind } from '../forms/kinds.ts';
-import { parseScalar, toInlineYaml } from '../forms/yaml-text.ts';
+import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import { parseScalar, toInlineYaml } from '../forms/clean-value.ts';
+import { normalizeKind } from '../forms/value-kinds.ts';
 import { bePortNames } from '../ports/names.ts';
-import { isAtLeast } from '../releases/order.ts';
-import { S3_PROPERTIES_KNOWN_UNTIL, S3_VOLUME_PROPERTIES } from '../releases/volume-properties.ts';
+import { isAtLeast } from '../releases/compare.ts';
+import { S3_PROPERTIES_KNOWN_UNTIL, S3_VOLUME_PROPERTIES } from '../releases/known-settings.ts';
 import { confLinesAsRecord, confValueText } from '../schema/settings.ts';
 import { childNode, listItems, textValue, type YamlNode } from '../source/node.ts';
 import type { Located } from '../source/span.ts';
@@ -14,11 +14,12 @@ import {
   hasBucketProperty,
   hasRegionOrEndpoint,
   hasS3Keys,
+  hasUnnamedFolder,
   NO_REGION_OR_ENDPOINT,
+  UNNAMED_FOLDER_MESSAGE,
 } from './bucket.ts';
-import { hasUnnamedFolder, UNNAMED_FOLDER_MESSAGE } from './bucket-address.ts';
-import type { ConfPorts } from './conf-ports.ts';
 import type { ClusterDraft } from './draft.ts';
+import type { ConfPorts } from './ports.ts';
 import {
   checkUnusedStorageLines,
   type SharedDataSetting,

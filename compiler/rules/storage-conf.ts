@@ -1,12 +1,11 @@
 /** The lines with which StarRocks' own fe.conf describes object storage, and their places under `shared_data`. */
 
-import { plural } from '../diagnostics/counted.ts';
-import type { SourceFinding } from '../diagnostics/finding.ts';
-import type { CleanValue } from '../forms/clean-value.ts';
-import { parseScalar, toInlineYaml } from '../forms/yaml-text.ts';
+import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import { plural } from '../diagnostics/wording.ts';
+import { type CleanValue, parseScalar, toInlineYaml } from '../forms/clean-value.ts';
 import { type ConfLine, type ConfLines, confValueText } from '../schema/settings.ts';
-import { asksForSharedData } from './run-mode.ts';
-import { holdsSecret, isSurelySecret, secretInGitFinding, suggestEnvName } from './secret-conf.ts';
+import { asksForSharedData } from './draft.ts';
+import { holdsSecret, isSurelySecret, secretInGitFinding, suggestEnvName } from './secret-detection.ts';
 
 /** Settings of fe.conf from which StarRocks can make a storage volume itself. */
 export const isStorageKey = (key: string): boolean =>

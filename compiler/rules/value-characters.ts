@@ -1,4 +1,4 @@
-import type { SourceFinding } from '../diagnostics/finding.ts';
+import type { SourceFinding } from '../diagnostics/diagnostic.ts';
 import { EMBEDDED_FILE_KEYS } from '../source/file-characters.ts';
 import type { YamlNode } from '../source/node.ts';
 import type { Span } from '../source/span.ts';

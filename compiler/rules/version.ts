@@ -1,5 +1,5 @@
-import type { SourceFinding } from '../diagnostics/finding.ts';
-import { isAtLeast, knownSeries } from '../releases/order.ts';
+import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import { isAtLeast, knownSeries } from '../releases/compare.ts';
 import { OLDEST_TESTED_SERIES, RECOMMENDED_RELEASE, UNUSABLE_RELEASES } from '../releases/release-table.ts';
 import { childNode, type YamlNode } from '../source/node.ts';
 import type { Located } from '../source/span.ts';

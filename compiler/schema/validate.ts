@@ -1,10 +1,16 @@
 import type { DefinedError, ValidateFunction } from 'ajv';
-import type { SourceFinding } from '../diagnostics/finding.ts';
-import { toPlainData, type YamlNode } from '../source/node.ts';
+import type { DiagnosticCode } from '../diagnostics/code.ts';
+import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import { nearestMatch } from '../diagnostics/nearest.ts';
+import { capitalize } from '../diagnostics/wording.ts';
+import { isNoneWord } from '../forms/clean-value.ts';
+import { childNode, listItems, toPlainData, type YamlNode } from '../source/node.ts';
+import type { Span } from '../source/span.ts';
+import { FIRST_KEYS_HINT } from '../source/yaml-errors.ts';
 import { compileSchema } from './compile-schema.ts';
-import { explainSchemaError } from './explain.ts';
 import schema from './keys.json' with { type: 'json' };
-import { ANNOTATION_KEYWORDS } from './keys.ts';
+import { ANNOTATION_KEYWORDS, childKeyPath, type SchemaNode, schemaKeyAt, schemaTypes } from './keys.ts';
+import { suggestServerKeys, suggestValue } from './suggestions.ts';
 
 let compiled: ValidateFunction | undefined;
 
@@ -25,3 +31,237 @@ export function validateAgainstSchema(root: YamlNode): SourceFinding[] {
     .filter(({ keyword, instancePath }) => keyword !== 'enum' || !mistyped.has(instancePath))
     .map(error => explainSchemaError(error, root));
 }
+
+/** The place of an error, in the terms of cluster.yaml. */
+interface ErrorPlace {
+  readonly node: YamlNode;
+  /** The words for a sentence: `` `ports` ``, `` an entry of `hosts` ``, `the file`. */
+  readonly name: string;
+  /** As in `SchemaKey.path`, '' for the file itself. */
+  readonly path: string;
+  readonly schema: SchemaNode;
+}
+
+/**
+ * Turns an error of the validator into a sentence about the file.
+ * @param error from Ajv with `verbose`, which adds the schema of the value
+ * @param root the file that Ajv checked
+ */
+function explainSchemaError(error: DefinedError, root: YamlNode): SourceFinding {
+  const place = locate(error, root);
+  switch (error.keyword) {
+    case 'additionalProperties':
+      return unknownKey(place, error.params.additionalProperty);
+    case 'required':
+      return missingKey(place, error.params.missingProperty);
+    case 'type':
+      return wrongType(place);
+    case 'enum':
+      return unknownValue(place);
+    case 'pattern':
+      return finding(
+        'E_FORMAT',
+        place,
+        place.schema.patternErrorMessage ?? `\`${shown(place.node)}\` has the wrong form.`,
+        hintForForm(place),
+      );
+    case 'minimum':
+    case 'maximum':
+      return outOfRange(place);
+    case 'minItems':
+      return finding('E_VALUE', place, `${capitalize(place.name)} is empty.`, example(place));
+    default:
+      return finding(
+        'E_VALUE',
+        place,
+        `${capitalize(place.name)} is not valid: ${error.message ?? error.keyword}.`,
+        example(place),
+      );
+  }
+}
+
+function hintForForm(place: ErrorPlace): string {
+  const value = shown(place.node);
+  const [key = ''] = /(ssh_)?host$/.exec(place.path) ?? [];
+  const server = key === '' ? undefined : suggestServerKeys(value, key);
+  if (server !== undefined) return `Write \`${server}\`.`;
+  const meant = suggestValue(place.node, place.schema);
+  return meant === undefined ? example(place) : `Write \`${meant}\`.`;
+}
+
+function locate(error: DefinedError, root: YamlNode): ErrorPlace {
+  const steps = error.instancePath
+    .split('/')
+    .slice(1)
+    .map(step => step.replaceAll('~1', '/').replaceAll('~0', '~'));
+  let node: YamlNode | undefined = root;
+  let path = '';
+  let name = 'the file';
+  for (const step of steps) {
+    if (node?.kind === 'list') {
+      node = listItems(node)[Number(step)];
+      name = `an entry of ${name}`;
+      path += '[]';
+    } else {
+      node = childNode(node, step);
+      name = `\`${step}\``;
+      path = childKeyPath(path, step);
+    }
+  }
+  return { node: node ?? root, name, path, schema: (error.parentSchema ?? {}) as SchemaNode };
+}
+
+function finding(code: DiagnosticCode, place: ErrorPlace, message: string, hint: string): SourceFinding {
+  return { code, at: place.node.at, message, hint };
+}
+
+function example(place: ErrorPlace): string {
+  const [first] = place.schema.examples ?? [];
+  if (place.path === '') return FIRST_KEYS_HINT;
+  return first === undefined ? 'Write one value.' : `For example \`${flow(first)}\`.`;
+}
+
+function unknownKey(place: ErrorPlace, key: string): SourceFinding {
+  const at: Span = (place.node.kind === 'map' ? place.node.entries.get(key)?.key : undefined) ?? place.node.at;
+  const message = `${capitalize(place.name)} has no key \`${key}\`.`;
+  if (isPortOfAllFes(place.path, key)) return portOfAllFes(key, at);
+  if (place.path === 'images' && COMPUTE_NODES.includes(key))
+    return { code: 'E_UNKNOWN_KEY', at, message, hint: 'Delete it: compute nodes run the image of BEs, `images.be`.' };
+  const allowed = Object.keys(place.schema.properties ?? {}).map(name => `\`${name}\``);
+  return { code: 'E_UNKNOWN_KEY', at, message, hint: HINTS.get(key) ?? `Allowed: ${allowed.join(', ')}.` };
+}
+
+const hintFor = (keys: readonly string[], hint: string) => keys.map(key => [key, hint] as const);
+
+const COMPUTE_NODES = ['cn', 'cns', 'compute_node', 'compute_nodes'];
+
+/** Keys that people know from other tools, each with what to do instead. */
+const HINTS: ReadonlyMap<string, string> = new Map([
+  ...hintFor(['<<'], 'Merge keys are YAML 1.1: write settings of all hosts under `defaults`.'),
+  ...hintFor(COMPUTE_NODES, 'For a compute node, write `cn: true` at its host.'),
+  ...hintFor(
+    ['broker', 'brokers', 'apache_hdfs_broker'],
+    'Delete it: since 2.5, StarRocks reads and writes HDFS and object storage without brokers.',
+  ),
+  ...hintFor(
+    ['plugins', 'plugin', 'audit_log', 'audit_loader', 'auditloader'],
+    'Delete it: a plugin is installed by SQL. .github/actions/deploy/docs/settings.md#audit-log-in-a-table has the steps.',
+  ),
+]);
+
+const isPortOfAllFes = (owner: string, key: string): boolean =>
+  owner.endsWith('].ports') && schemaKeyAt(`defaults.ports.${key}`) !== undefined;
+
+/** Tells whether an unknown key has a message of its own, which says more than a guess at its right place. */
+export const hasOwnKeyHint = (owner: string, key: string): boolean => HINTS.has(key) || isPortOfAllFes(owner, key);
+
+function portOfAllFes(key: string, at: Span): SourceFinding {
+  return {
+    code: 'E_PORT_PLACE',
+    at,
+    message: `\`${key}\` is a port of the FEs. It must be the same on all of them, but is set here for one host.`,
+    hint: `Write \`${key}\` under \`defaults.ports\`.`,
+  };
+}
+
+function missingKey(place: ErrorPlace, key: string): SourceFinding {
+  const [first] = schemaKeyAt(childKeyPath(place.path, key))?.examples ?? [];
+  const value = first === undefined ? '…' : flow(first);
+  const dash = place.path === 'hosts[]' ? ', or delete the dash if this belongs to the entry above' : '';
+  const hint = `Add \`${key}: ${value}\`${dash}.`;
+  return finding('E_MISSING_KEY', place, `${capitalize(place.name)} lacks \`${key}\`.`, hint);
+}
+
+/** Writes an example of the schema in YAML's flow style. */
+function flow(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(flow).join(', ')}]`;
+  if (typeof value !== 'object' || value === null) return String(value);
+  return `{ ${Object.entries(value)
+    .map(([key, inner]) => `${key}: ${flow(inner)}`)
+    .join(', ')} }`;
+}
+
+const typeNames: Readonly<Record<string, string>> = {
+  string: 'text',
+  integer: 'a whole number',
+  number: 'a number',
+  boolean: '`true` or `false`',
+  object: 'a mapping',
+  array: 'a list',
+};
+
+function wrongType(place: ErrorPlace): SourceFinding {
+  const types = schemaTypes(place.schema);
+  const { patternErrorMessage } = place.schema;
+  const wanted =
+    place.schema['x-kind'] === 'seconds'
+      ? 'whole seconds, or a time with units such as `1m30s`'
+      : types.map(type => typeNames[type] ?? type).join(' or ');
+  const { node, name } = place;
+  if (node.kind === 'scalar' && node.value === null && place.path.endsWith('[]'))
+    return finding(
+      'E_TYPE',
+      place,
+      `${capitalize(name)} has no value.`,
+      'Delete the dash, or write a value behind it.',
+    );
+  if (node.kind === 'scalar' && node.value === null)
+    return finding(
+      'E_TYPE',
+      place,
+      `${capitalize(name)} has no value.`,
+      place.schema.examples === undefined ? 'Write one, or delete the line.' : example(place),
+    );
+  // `be` takes text, but only the word `none`, so the schema's own message says more than a list of types.
+  const wide = types.includes('object') && types.length > 1;
+  const message = (wide ? patternErrorMessage : undefined) ?? `${capitalize(name)} is ${wanted}, not ${kindOf(node)}.`;
+  return finding('E_TYPE', place, message, hintForType(types, place));
+}
+
+function kindOf(node: YamlNode): string {
+  if (node.kind === 'map') return 'a mapping';
+  if (node.kind === 'list') return 'a list';
+  if (typeof node.value === 'string') return `the text \`${shown(node)}\``;
+  return typeof node.value === 'number' ? `the number ${node.source}` : `\`${node.value}\``;
+}
+
+function hintForType(types: readonly string[], place: ErrorPlace): string {
+  const { node, schema } = place;
+  const meant = suggestValue(node, schema);
+  // For `fe: [observer]`, show the key too, or the hint would look like the text that is already there.
+  const key = node.kind === 'list' && schema.enum !== undefined ? `${place.path.split('.').at(-1)}: ` : '';
+  if (meant !== undefined) return `Write \`${key}${meant}\`.`;
+  if (node.kind === 'scalar' && types.includes('object') && isNoneWord(node.source)) return 'Delete it.';
+  // If the user wrote a number instead of text, show the form of that text: "write text" would not help.
+  const form = node.kind === 'scalar' && !types.includes('object') ? schema.patternErrorMessage : undefined;
+  return form === undefined ? example(place) : `${example(place).replace(/\.$/, '')}: ${uncapital(form)}`;
+}
+
+function unknownValue(place: ErrorPlace): SourceFinding {
+  const allowed = place.schema.enum ?? [];
+  const value = shown(place.node);
+  const near = nearestMatch(value, allowed) ?? suggestValue(place.node, place.schema);
+  const list = allowed.map(name => `\`${name}\``).join(', ');
+  const hint = near === undefined ? `Write one of ${list}.` : `Did you mean \`${near}\`? Allowed: ${list}.`;
+  return finding('E_VALUE', place, `${capitalize(place.name)} cannot be \`${value}\`.`, hint);
+}
+
+function outOfRange(place: ErrorPlace): SourceFinding {
+  const { minimum = 0, maximum = 0 } = place.schema;
+  const none = place.path.endsWith('be.count') && shown(place.node) === '0';
+  return finding(
+    'E_RANGE',
+    place,
+    `${capitalize(place.name)} is ${shown(place.node)}, outside ${minimum} to ${maximum}.`,
+    none ? 'For a machine without a BE, write `be: none`.' : `Write a number from ${minimum} to ${maximum}.`,
+  );
+}
+
+function shown(node: YamlNode): string {
+  if (node.kind !== 'scalar') return node.kind;
+  const value = String(node.value);
+  return value.length > 60 ? `${value.slice(0, 57)}…` : value;
+}
+
+/** `CPUs` and `NUMA` keep their capitals. */
+const uncapital = (text: string): string => text.replace(/^[A-Z](?![A-Z])/, letter => letter.toLowerCase());

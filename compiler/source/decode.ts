@@ -1,4 +1,4 @@
-import type { SourceFinding } from '../diagnostics/finding.ts';
+import type { SourceFinding } from '../diagnostics/diagnostic.ts';
 import { FILE_START } from './span.ts';
 
 const MAX_FILE_BYTES = 1024 * 1024;

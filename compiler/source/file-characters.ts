@@ -1,5 +1,5 @@
 import { isMap, isScalar, parseDocument, visit } from 'yaml';
-import type { SourceFinding } from '../diagnostics/finding.ts';
+import type { SourceFinding } from '../diagnostics/diagnostic.ts';
 import { type CharacterName, describeCharacter } from './character-name.ts';
 import type { Span } from './span.ts';
 import { yamlTokens } from './tokens.ts';

@@ -1,10 +1,10 @@
 import { hostFolder } from '../contract/address.ts';
-import { jsonField, jsonList } from '../contract/any-json.ts';
 import { parseJson } from '../contract/read-cluster-json.ts';
+import { jsonField, jsonList } from '../contract/unchecked-json.ts';
 import type { EmittedFile } from '../emit/host-folder.ts';
 import { DIGESTS_FILE } from '../emit/kept-digests.ts';
 import { sha256 } from '../emit/sha256.ts';
-import { MONITORING_PATHS } from '../monitoring/paths.ts';
+import { MONITORING_PATHS } from '../monitoring/standalone-files.ts';
 
 /** An entry in generated/. `text` is null unless it is a regular file to whose path the compiler writes. */
 export interface FoundFile {

@@ -1,7 +1,6 @@
 import { connect } from 'node:net';
 import { BackupBucket } from '#deploy/starrocks/backup/backup-bucket.ts';
-import { checkSnapshotFiles } from '#deploy/starrocks/backup/check-files.ts';
-import { recordSnapshotFiles } from '#deploy/starrocks/backup/snapshot-layout.ts';
+import { checkSnapshotFiles, recordSnapshotFiles } from '#deploy/starrocks/backup/snapshot-files.ts';
 import { startListingServer } from './listing-server.ts';
 
 const OBJECTS = 1_000_000;

@@ -1,7 +1,7 @@
 import ssh2 from 'ssh2';
 import { pack } from 'tar-stream';
 import { $ } from 'zx';
-import { readDesiredState } from '#deploy/repository/desired.ts';
+import { readDesiredState } from '#deploy/repository/desired-state.ts';
 import { ClusterMachines } from '#deploy/run/fleet.ts';
 import { newSshCounters } from '#deploy/ssh/counters.ts';
 import { parseKnownHosts } from '#deploy/ssh/known-hosts.ts';

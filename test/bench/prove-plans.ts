@@ -1,6 +1,5 @@
 import { makePlan } from '#deploy/plan/plan.ts';
-import { exploreStates } from '#deploy/prove/explore.ts';
-import { provePlan } from '#deploy/prove/prove.ts';
+import { exploreStates, provePlan } from '#deploy/prove/prove.ts';
 import { cluster, deployed, everything, type HostSketch, meets } from '../unit/plan/worlds.ts';
 import { checkWorlds } from '../worlds/check-worlds.ts';
 import { median, seconds, shown } from './median.ts';

@@ -1,5 +1,5 @@
 import { interruptionText } from '#deploy/report/interruption-text.ts';
-import type { RunInput } from '#deploy/run/start.ts';
+import type { RunInput } from '#deploy/run/prepare-run.ts';
 import { type ClusterOptions, clusterYaml, type Machines } from '../e2e/cluster-yaml.ts';
 import { Project } from '../e2e/project.ts';
 import { labAvailable } from '../lab/available.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { interruptionText } from '#deploy/report/interruption-text.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import type { RunInput } from '#deploy/run/start.ts';
+import type { RunInput } from '#deploy/run/prepare-run.ts';
 import { STATISTICS_DATABASE } from '#deploy/starrocks/replicas.ts';
 import { parseTabletTotals } from '#deploy/starrocks/rows.ts';
 import { clusterYaml } from '../e2e/cluster-yaml.ts';

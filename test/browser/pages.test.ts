@@ -1,9 +1,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { planComment } from '#deploy/report/comment.ts';
 import { driftIssue } from '#deploy/report/drift-issue.ts';
-import { jobSummary } from '#deploy/report/summary.ts';
+import { jobSummary } from '#deploy/report/job-summary.ts';
+import { planComment } from '#deploy/report/plan-comment.ts';
 import { visibleText } from '#deploy/safe-text/visible.ts';
 import { hostile } from '../unit/report/sample.ts';
 import { hostileReview, hostileTexts } from '../unit/review/hostile.ts';

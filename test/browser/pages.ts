@@ -1,11 +1,11 @@
-import { workflowPatch } from '#deploy/install/update-plan.ts';
-import { checkSummary } from '#deploy/report/check-text.ts';
-import { planComment } from '#deploy/report/comment.ts';
+import { workflowPatch } from '#deploy/install/repository-update.ts';
+import { checkSummary } from '#deploy/report/check-summary.ts';
 import { driftIssue } from '#deploy/report/drift-issue.ts';
-import { plannedStep } from '#deploy/report/planned-step.ts';
+import { jobSummary } from '#deploy/report/job-summary.ts';
+import { plannedStep } from '#deploy/report/phases.ts';
+import { planComment } from '#deploy/report/plan-comment.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { jobSummary } from '#deploy/report/summary.ts';
-import { updatePullRequestBody } from '#deploy/report/update-text.ts';
+import { updatePullRequestBody } from '#deploy/report/update-pull-request.ts';
 import { reviewChange } from '#deploy/review/review.ts';
 import { report } from '../unit/report/sample.ts';
 import { sides, three, yaml } from '../unit/review/sides.ts';

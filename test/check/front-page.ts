@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { MANUAL_INDEX } from '#deploy/install/manual.ts';
-import { planComment } from '#deploy/report/comment.ts';
+import { planComment } from '#deploy/report/plan-comment.ts';
 import { reviewChange } from '#deploy/review/review.ts';
 import { sides } from '../unit/review/sides.ts';
 import { table } from './markdown-table.ts';

@@ -1,5 +1,5 @@
 import { type Document, isMap, isScalar, parseDocument, type Scalar, visit, type YAMLMap } from 'yaml';
-import { describeEditEffect, type EditAnnotation, readEditEffect } from '#compiler/schema/edit-class.ts';
+import { describeEditEffect, type EditAnnotation, readEditEffect } from '#compiler/schema/keys.ts';
 
 const OPENING = '\n\nA change later ';
 

@@ -1,7 +1,6 @@
 import { stringify } from 'yaml';
-import { describeEditEffect, readEditEffect } from '#compiler/schema/edit-class.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
-import { resolveSchemaRef, type SchemaNode } from '#compiler/schema/keys.ts';
+import { describeEditEffect, readEditEffect, resolveSchemaRef, type SchemaNode } from '#compiler/schema/keys.ts';
 import { writtenDescription } from './hover-text.ts';
 import { generatedPage } from './manual-pages.ts';
 import { cell, code, table } from './markdown-table.ts';

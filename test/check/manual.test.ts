@@ -3,7 +3,7 @@ import { lexer } from 'marked';
 import { describe, expect, it } from 'vitest';
 import { MANUAL_INDEX, MANUAL_PAGES, withMovedPages } from '#deploy/install/manual.ts';
 import { bundledRelease } from '#deploy/install/program-files.ts';
-import { planUpdate } from '#deploy/install/update-plan.ts';
+import { planUpdate } from '#deploy/install/repository-update.ts';
 import { headingSlugs } from './heading-slugs.ts';
 import { manualPages } from './manual-pages.ts';
 import { sourcesWithoutComments } from './sources.ts';

@@ -8,7 +8,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { editorSchema } from '#compiler/forms/editor-schema.ts';
 import { MANUAL_FOLDER, MANUAL_INDEX } from '#deploy/install/manual.ts';
-import { createUserStatements } from '#deploy/starrocks/rights.ts';
+import { createUserStatements } from '#deploy/starrocks/deploy-user.ts';
 import { misjudged } from '../unit/compiler/front/edits.ts';
 import { inputsTable, outputsTable } from './action-tables.ts';
 import { codePages } from './code-pages.ts';

@@ -1,4 +1,4 @@
-import { compareReleases, isAtLeast } from '#compiler/releases/order.ts';
+import { compareReleases, isAtLeast } from '#compiler/releases/compare.ts';
 import { DOWNGRADE_FLOORS, OLDEST_TESTED_SERIES, RELEASE_SERIES } from '#compiler/releases/release-table.ts';
 import { table } from './markdown-table.ts';
 

@@ -1,12 +1,12 @@
+import { createUserStatements } from '#deploy/starrocks/deploy-user.ts';
 import {
   SHOW_GLOBAL_VARIABLES,
   SHOW_HIDDEN_VARIABLES,
   SHOW_VERBOSE_VARIABLES,
   setGlobalStatement,
 } from '#deploy/starrocks/global-variables.ts';
+import { mutableBeSettingsStatement } from '#deploy/starrocks/read-settings.ts';
 import { partitionsStatement, replicasStatement } from '#deploy/starrocks/replicas.ts';
-import { createUserStatements } from '#deploy/starrocks/rights.ts';
-import { mutableBeSettingsStatement } from '#deploy/starrocks/running-settings.ts';
 import {
   changedBeSettingsStatement,
   lowReplicaTablesStatement,

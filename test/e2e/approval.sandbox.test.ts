@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { encodeApproval } from '#deploy/run/approval-text.ts';
+import { encodeApproval } from '#deploy/run/approval.ts';
 import { Sandbox, type SandboxHost } from '../sandbox/sandbox.ts';
 import { Project } from './project.ts';
 

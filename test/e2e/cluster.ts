@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, vi } from 'vitest';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import type { OnProgress } from '#deploy/run/contract.ts';
-import type { RunInput } from '#deploy/run/start.ts';
+import type { RunInput } from '#deploy/run/prepare-run.ts';
 import { query, type Row } from '../faults/ask.ts';
 import type { CommandResult } from '../lab/lab.ts';
 import { isReal, patience } from '../lab/real-images.ts';

@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { shellQuote } from '#deploy/ssh/quote.ts';
+import { shellQuote } from '#deploy/ssh/shell-text.ts';
 
 interface Said {
   readonly code: number | null;

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { exitCodeOfReport } from '#deploy/cli/terminal-options.ts';
-import { runLog } from '#deploy/report/terminal.ts';
+import { exitCodeOfReport } from '#deploy/cli/run-in-terminal.ts';
+import { runLog } from '#deploy/report/run-log.ts';
 import { hasChanges } from '#deploy/report/verdict.ts';
 import { codesOf, column, laterOf, problemsOf, titlesOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
-import { alertRules } from '#compiler/monitoring/alert-rules.ts';
-import { MONITORING_PATHS } from '#compiler/monitoring/paths.ts';
+import { alertRules } from '#compiler/monitoring/alerts.ts';
+import { MONITORING_PATHS } from '#compiler/monitoring/standalone-files.ts';
 import { bootstrap, type Machine, openSite, type Site, until } from '../stand-in/machine.ts';
 import { describeWithPrometheus, Prometheus } from './prometheus.ts';
 

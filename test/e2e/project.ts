@@ -3,12 +3,12 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, wr
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { compile } from '#compiler/compile.ts';
-import { renderForTerminal } from '#compiler/diagnostics/terminal.ts';
+import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { runVerb, type VerbInput } from '#deploy/dispatch.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import type { OnProgress } from '#deploy/run/contract.ts';
+import { prepareRun, type RunInput } from '#deploy/run/prepare-run.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
-import { prepareRun, type RunInput } from '#deploy/run/start.ts';
 
 /** A person's clone: a cluster.yaml, what it compiles to, and runs from there. */
 export class Project {

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
-import type { RunInput } from '#deploy/run/start.ts';
+import type { RunInput } from '#deploy/run/prepare-run.ts';
 import { codesOf, column, titlesOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { exitCodeOfReport } from '#deploy/cli/terminal-options.ts';
+import { exitCodeOfReport } from '#deploy/cli/run-in-terminal.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';

@@ -6,7 +6,7 @@ import { inspectCluster, type LookOptions } from '#deploy/cli/commands/look.ts';
 import { assessCluster } from '#deploy/look/assessment.ts';
 import { type DriftRow, driftIssue, driftRows } from '#deploy/report/drift-issue.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import type { RunInput } from '#deploy/run/start.ts';
+import type { RunInput } from '#deploy/run/prepare-run.ts';
 import { Sandbox, type SandboxHost } from '../sandbox/sandbox.ts';
 import { Project } from './project.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { lowestDowngradeTarget } from '#compiler/releases/path.ts';
+import { lowestDowngradeTarget } from '#compiler/releases/upgrade-path.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { storyReleases } from '../lab/real-images.ts';
 import { titlesOf } from './cluster.ts';

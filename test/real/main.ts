@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { seriesOf } from '#compiler/releases/order.ts';
+import { seriesOf } from '#compiler/releases/compare.ts';
 import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { RECORDED_RELEASE } from '../contract/record.ts';
 import { labAvailable, labRoot } from '../lab/available.ts';

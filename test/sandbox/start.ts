@@ -8,11 +8,11 @@ import { argumentsWithNpmFlags } from '#compiler/command/npm-flags.ts';
 import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { DeployError } from '#deploy/error.ts';
 import { nodeTable } from '#deploy/report/node-table.ts';
-import { problemText } from '#deploy/report/problem-text.ts';
+import { problemText } from '#deploy/report/note-log.ts';
 import { liveProgress, type ProgressView, plainProgress } from '#deploy/report/progress.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { runVerdict } from '#deploy/report/verdict.ts';
-import { trackProgress } from '#deploy/run/telling.ts';
+import { trackProgress } from '#deploy/run/track-progress.ts';
 import { Project } from '../e2e/project.ts';
 import { freePlace, Sandbox } from './sandbox.ts';
 

@@ -1,6 +1,10 @@
 import { appendFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { countWrittenRows, hasWriteCheckDatabase, sendWriteCheckStatement } from '#deploy/starrocks/row-statements.ts';
+import {
+  countWrittenRows,
+  hasWriteCheckDatabase,
+  sendWriteCheckStatement,
+} from '#deploy/starrocks/write-check-tables.ts';
 import { replicasOf } from '../e2e/writing-client.ts';
 import { bootstrap, type Machine, openSite, type Row, type Site, until } from './machine.ts';
 

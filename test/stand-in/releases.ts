@@ -1,4 +1,4 @@
-import { seriesOf } from '#compiler/releases/order.ts';
+import { seriesOf } from '#compiler/releases/compare.ts';
 import { DOWNGRADE_FLOORS, FIRST_RELEASE_WITH } from '#compiler/releases/release-table.ts';
 import { isAtLeast } from './process/release.ts';
 

@@ -1,10 +1,9 @@
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { type GroundTruth, injectFault, possibleFaults, type SimulatedFault } from '#deploy/prove/fault.ts';
 import { withBlacklistEntry } from '#deploy/world/blacklists.ts';
-import { updateFeData, updateMachine } from '#deploy/world/change-world.ts';
-import { newBackendRow } from '#deploy/world/fresh-world.ts';
+import { newBackendRow, updateFeData, updateMachine } from '#deploy/world/build-world.ts';
 import { majority } from '#deploy/world/gates.ts';
-import { isStoragePath, nodeServicesOf } from '#deploy/world/place.ts';
+import { isStoragePath, nodeServicesOf } from '#deploy/world/placement.ts';
 import {
   type ClusterRows,
   type Container,

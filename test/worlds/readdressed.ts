@@ -1,5 +1,5 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { nodeServicesOf } from '#deploy/world/place.ts';
+import { nodeServicesOf } from '#deploy/world/placement.ts';
 import { known, nodeKey, unknown, type World } from '#deploy/world/world.ts';
 import { stopped } from '../unit/plan/worlds.ts';
 

@@ -2,9 +2,8 @@ import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/
 import type { GroundTruth } from '#deploy/prove/fault.ts';
 import { invariantViolations } from '#deploy/prove/invariants.ts';
 import { stateKey } from '#deploy/prove/state-key.ts';
-import { afterHeartbeats } from '#deploy/world/after-heartbeats.ts';
-import type { Operation } from '#deploy/world/operation.ts';
-import { afterOperation } from '#deploy/world/operation.ts';
+import { afterHeartbeats } from '#deploy/world/cluster-model.ts';
+import { afterOperation, type Operation } from '#deploy/world/operation.ts';
 import { type BackendRow, isBackendAt, known, nodeKey, type World } from '#deploy/world/world.ts';
 import { undone } from './undone.ts';
 

@@ -1,6 +1,6 @@
 import type { Wave } from '#deploy/plan/plan.ts';
-import { nodeServicesOf } from '#deploy/world/place.ts';
-import { staleFiles } from '#deploy/world/situation.ts';
+import { staleFiles } from '#deploy/world/cluster-view.ts';
+import { nodeServicesOf } from '#deploy/world/placement.ts';
 import type { Step } from '#deploy/world/step.ts';
 import type { Triple } from './triple.ts';
 

@@ -1,5 +1,5 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { removedServicesByHost } from '#deploy/world/leaving-between.ts';
+import { removedServicesByHost } from '#deploy/review/assumed-world.ts';
 import { isBackendAt, nodeKey, type World } from '#deploy/world/world.ts';
 
 /** Lists what is not as declared on the machines that can be observed. Tablets may take days to leave. */

@@ -1,4 +1,4 @@
-import { confValueKind } from '#compiler/releases/conf-names.ts';
+import { confValueKind } from '#compiler/releases/known-settings.ts';
 import { BE_FLOAT_SETTINGS, mutableSettings, settingDefault } from '#compiler/releases/live-settings.ts';
 import { scaled } from '../process/pace.ts';
 import { isAtLeast } from '../process/release.ts';

@@ -1,4 +1,4 @@
-import { confValueKind } from '#compiler/releases/conf-names.ts';
+import { confValueKind } from '#compiler/releases/known-settings.ts';
 import { mutableSettings, settingDefault } from '#compiler/releases/live-settings.ts';
 import { isAtLeast } from '../process/release.ts';
 import { likePattern } from './like-pattern.ts';

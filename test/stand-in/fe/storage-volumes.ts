@@ -1,4 +1,4 @@
-import { S3_VOLUME_PROPERTIES } from '#compiler/releases/volume-properties.ts';
+import { S3_VOLUME_PROPERTIES } from '#compiler/releases/known-settings.ts';
 import { now } from '../process/clock.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { likePattern } from './like-pattern.ts';

@@ -5,8 +5,8 @@ import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { BucketClient } from '#deploy/starrocks/backup/bucket-client.ts';
 import type { MachineRoute } from '#deploy/starrocks/cluster-state.ts';
+import { checkStorage } from '#deploy/starrocks/storage-check.ts';
 import type { VolumeSettings } from '#deploy/starrocks/storage-volume.ts';
-import { checkStorage } from '#deploy/starrocks/try-storage.ts';
 import { type S3Server, startS3 } from '../../sandbox/s3.ts';
 import { dial } from '../starrocks/fake-fe.ts';
 

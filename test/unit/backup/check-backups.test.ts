@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { BackupConnections } from '#deploy/backup/connected.ts';
-import { backupListText } from '#deploy/backup/list-text.ts';
-import { runBackupProof } from '#deploy/backup/prove-newest.ts';
-import { backupMetricRules } from '#deploy/backup/tell-prometheus.ts';
+import { BackupConnections } from '#deploy/backup/backup-connections.ts';
+import { backupMetricRules } from '#deploy/backup/backup-metrics.ts';
+import { backupListText } from '#deploy/backup/list-backups.ts';
+import { runBackupProof } from '#deploy/backup/prove-backup.ts';
+import { checkBackupStatus } from '#deploy/run/backup-status.ts';
 import { ClusterMachines } from '#deploy/run/fleet.ts';
-import { checkBackupStatus } from '#deploy/run/look-at-backups.ts';
-import { checkSnapshotFiles } from '#deploy/starrocks/backup/check-files.ts';
 import type { Backup } from '#deploy/starrocks/backup/manifest.ts';
+import { checkSnapshotFiles } from '#deploy/starrocks/backup/snapshot-files.ts';
 import {
   bucketFor,
   clusterWithBucket,

@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll, beforeEach, expect, vi } from 'vitest';
 import { runBackup } from '#deploy/backup/back-up.ts';
-import { BackupConnections } from '#deploy/backup/connected.ts';
+import { BackupConnections } from '#deploy/backup/backup-connections.ts';
 import { type RestoreRequest, runRestore } from '#deploy/backup/restore.ts';
 import { Connections } from '#deploy/machine/connections.ts';
 import type { MachineSession } from '#deploy/machine/session.ts';

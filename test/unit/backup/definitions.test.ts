@@ -8,11 +8,11 @@ import {
   readAccounts,
   readLoginSettings,
 } from '#deploy/starrocks/backup/definitions/accounts.ts';
-import { type DefinitionChange, sendChangesWithRetry } from '#deploy/starrocks/backup/definitions/change.ts';
+import { NAME_ONLY_READERS } from '#deploy/starrocks/backup/definitions/definitions.ts';
 import { grantStatement, parseGrantRows } from '#deploy/starrocks/backup/definitions/grants.ts';
-import { NAME_ONLY_READERS } from '#deploy/starrocks/backup/definitions/not-kept.ts';
 import { readResourceGroups, resourceGroupChanges } from '#deploy/starrocks/backup/definitions/resource-groups.ts';
 import { readRoutineLoads, routineLoadNote } from '#deploy/starrocks/backup/definitions/routine-loads.ts';
+import { type DefinitionChange, sendChangesWithRetry } from '#deploy/starrocks/backup/definitions/send-changes.ts';
 import { readExpiry, showCreateTable } from '#deploy/starrocks/backup/definitions/table-settings.ts';
 import { changedVariables, readVariables } from '#deploy/starrocks/backup/definitions/variables.ts';
 import { createViewChange, hasHiddenPassword } from '#deploy/starrocks/backup/definitions/views.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { backupName, repositoryName } from '#deploy/starrocks/backup/manifest.ts';
 import { snapshotName } from '#deploy/starrocks/backup/snapshot-job.ts';
-import { BackupProgressRecord } from '#deploy/starrocks/backup/unfinished.ts';
+import { BackupProgressRecord } from '#deploy/starrocks/backup/unfinished-backup.ts';
 import { bucketFor, clusterWithBucket, desired, manifests, play, run, starrocks } from './cluster-with-bucket.ts';
 
 clusterWithBucket();

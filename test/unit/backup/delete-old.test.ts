@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { surplusBackups } from '#deploy/backup/retention.ts';
 import { type Backup, repositoryName } from '#deploy/starrocks/backup/manifest.ts';
-import { surplusBackups } from '#deploy/starrocks/backup/surplus.ts';
 import { bucketFor, clusterWithBucket, desired, manifests, own, play, run, starrocks } from './cluster-with-bucket.ts';
 
 const backup = (day: number, more: Partial<Backup> = {}): Backup => ({

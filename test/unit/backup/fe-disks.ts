@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { StreamingConnection } from '#deploy/ssh/connect.ts';
+import type { StreamingConnection } from '#deploy/ssh/connection.ts';
 import { known, unknown, type World } from '#deploy/world/world.ts';
 import { removeFolder } from '../../remove-folder.ts';
 

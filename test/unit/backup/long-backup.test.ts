@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { runBackup } from '#deploy/backup/back-up.ts';
-import { BackupConnections } from '#deploy/backup/connected.ts';
+import { BackupConnections } from '#deploy/backup/backup-connections.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
-import { resumableFiles, unfinishedBackups } from '#deploy/starrocks/backup/unfinished.ts';
-import { uploadProgressText } from '#deploy/starrocks/backup/upload-meter.ts';
+import { uploadProgressText } from '#deploy/starrocks/backup/copier.ts';
+import { resumableFiles, unfinishedBackups } from '#deploy/starrocks/backup/unfinished-backup.ts';
 import {
   bucketFor,
   clusterWithBucket,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { checkBackupStatus } from '#deploy/run/backup-status.ts';
 import { ClusterMachines } from '#deploy/run/fleet.ts';
-import { checkBackupStatus } from '#deploy/run/look-at-backups.ts';
 import { buildRunReport } from '#deploy/run/make-report.ts';
 import { newRunState } from '#deploy/run/run-state.ts';
 import type { Verb } from '#deploy/verbs.ts';

@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs
 import { dirname } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { writeMetadataImage } from '#deploy/machine/metadata-image.ts';
-import { downloadDecrypted, uploadEncrypted } from '#deploy/starrocks/backup/sealed-archive.ts';
+import { downloadDecrypted, uploadEncrypted } from '#deploy/starrocks/backup/encrypted-archive.ts';
 import {
   bucketFor,
   clusterWithBucket,

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { parseOtherClusterBackups } from '#deploy/repository/other-backups.ts';
+import { checkBackupStatus } from '#deploy/run/backup-status.ts';
 import { ClusterMachines } from '#deploy/run/fleet.ts';
-import { checkBackupStatus } from '#deploy/run/look-at-backups.ts';
 import type { Backup } from '#deploy/starrocks/backup/manifest.ts';
-import { markForeignBackups } from '#deploy/starrocks/backup/whose-backup.ts';
+import { markForeignBackups } from '#deploy/starrocks/backup/own-backups.ts';
 import {
   clusterWithBucket,
   desired,

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { BackupConnections } from '#deploy/backup/connected.ts';
-import { runBackupProof } from '#deploy/backup/prove-newest.ts';
+import { BackupConnections } from '#deploy/backup/backup-connections.ts';
+import { runBackupProof } from '#deploy/backup/prove-backup.ts';
 import type { OnProgress } from '#deploy/run/contract.ts';
-import { chooseSample, type SamplePartition } from '#deploy/starrocks/backup/choose-sample.ts';
 import { isProofDatabase } from '#deploy/starrocks/backup/proof-database.ts';
+import { chooseSample, type SamplePartition } from '#deploy/starrocks/backup/proof-sample.ts';
 import {
   bucketFor,
   clusterWithBucket,

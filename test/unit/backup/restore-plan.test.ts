@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { compareRows } from '#deploy/starrocks/backup/compare-rows.ts';
 import type { BackupManifest } from '#deploy/starrocks/backup/manifest.ts';
 import {
   parseRestoreScope,
@@ -7,6 +6,7 @@ import {
   plansUnderOriginalNames,
   swappableTable,
 } from '#deploy/starrocks/backup/restore-plan.ts';
+import { compareRows } from '#deploy/starrocks/backup/row-counts.ts';
 
 const copied = (...tables: readonly string[]) => ({ snapshot: 's', timestamp: 't', as_of: '', tables });
 const manifest: BackupManifest = {

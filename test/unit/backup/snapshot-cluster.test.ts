@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { runBackup } from '#deploy/backup/back-up.ts';
-import { BackupConnections } from '#deploy/backup/connected.ts';
-import { backupListText } from '#deploy/backup/list-text.ts';
+import { BackupConnections } from '#deploy/backup/backup-connections.ts';
+import { backupListText } from '#deploy/backup/list-backups.ts';
 import { runRestore } from '#deploy/backup/restore.ts';
 import { clusterWithBucket, fe, gap, manifests, nobody, optionsOf, quick, starrocks } from './cluster-with-bucket.ts';
 

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import type { BackupBucket } from '#deploy/starrocks/backup/backup-bucket.ts';
 import type { ClusterSql } from '#deploy/starrocks/backup/cluster-sql.ts';
-import { compareRows } from '#deploy/starrocks/backup/compare-rows.ts';
 import { readPartitions, SHADOW_PARTITION } from '#deploy/starrocks/backup/partitions.ts';
-import { sampleCandidates } from '#deploy/starrocks/backup/samples.ts';
+import { sampleCandidates } from '#deploy/starrocks/backup/proof-sample.ts';
+import { compareRows } from '#deploy/starrocks/backup/row-counts.ts';
 import {
   type SnapshotInfo,
   snapshotPartitionVersions,

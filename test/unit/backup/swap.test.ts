@@ -1,5 +1,5 @@
 import { beforeEach, expect, it } from 'vitest';
-import { confirmationQuestion } from '#deploy/report/question.ts';
+import { confirmationQuestion } from '#deploy/report/run-screen.ts';
 import { clusterWithBucket, fe, play, restored, starrocks } from './cluster-with-bucket.ts';
 import { PlayedCatalog } from './played-catalog.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { withAddedHostKeys } from '#deploy/cli/add-host-keys.ts';
+import { withAddedHostKeys } from '#deploy/cli/host-keys.ts';
 import { keyTypeOf, knownKeysOf, normalizeKnownHosts, parseKnownHosts } from '#deploy/ssh/known-hosts.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
 

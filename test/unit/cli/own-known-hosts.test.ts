@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { readProjectAndUserKnownHosts } from '#deploy/cli/own-known-hosts.ts';
+import { readProjectAndUserKnownHosts } from '#deploy/cli/host-keys.ts';
 import { knownKeysOf } from '#deploy/ssh/known-hosts.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
 

@@ -1,7 +1,7 @@
 import { beforeEach, expect, it, vi } from 'vitest';
 import { prepareMachines } from '#deploy/cli/prepare-machines.ts';
-import type { MachineChange } from '#deploy/conditions/fix.ts';
-import { evaluateAllConditions } from '#deploy/diagnose/checks.ts';
+import type { MachineChange } from '#deploy/conditions/condition.ts';
+import { evaluateAllConditions } from '#deploy/diagnose/machine-checks.ts';
 import type { Examination, ExaminedMachine } from '#deploy/run/examine.ts';
 import type { ObservedMachine } from '#deploy/world/world.ts';
 import { examined, wellMachine } from '../conditions/examined.ts';

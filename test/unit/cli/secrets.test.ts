@@ -1,6 +1,6 @@
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
-import { checkCheckout } from '#deploy/cli/checkout.ts';
-import { withPasswordPrompt } from '#deploy/cli/starrocks-login.ts';
+import { withPasswordPrompt } from '#deploy/cli/cluster-access.ts';
+import { checkCheckout } from '#deploy/cli/commands/doctor.ts';
 import { Project } from '../../e2e/project.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
 

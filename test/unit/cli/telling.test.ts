@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { type ProgressEvent, progressFrame } from '#deploy/report/progress.ts';
-import { trackProgress } from '#deploy/run/telling.ts';
+import { trackProgress } from '#deploy/run/track-progress.ts';
 
 /** What stands on the screen after each event. */
 function screen() {

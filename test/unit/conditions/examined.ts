@@ -1,6 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { ConnectResult, MachineEvidence } from '#deploy/conditions/condition.ts';
-import { type MachineCheck, runMachineChecks } from '#deploy/diagnose/checks.ts';
+import { type MachineCheck, runMachineChecks } from '#deploy/diagnose/machine-checks.ts';
 import { type ObservedMachine, unknown } from '#deploy/world/world.ts';
 import { cluster, emptyMachine } from '../plan/worlds.ts';
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { refusalsOfResults } from '#deploy/conditions/condition.ts';
-import { HOST_NAMES_RESOLVE, ownAddresses } from '#deploy/conditions/names.ts';
-import { evaluateAllConditions } from '#deploy/diagnose/checks.ts';
+import { HOST_NAMES_RESOLVE, ownAddresses } from '#deploy/conditions/host-names.ts';
+import { evaluateAllConditions } from '#deploy/diagnose/machine-checks.ts';
 import { cluster } from '../plan/worlds.ts';
 import { examined, good, wellMachine } from './examined.ts';
 

@@ -1,8 +1,8 @@
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { type MachineChange, shellCommandOfChanges } from '#deploy/conditions/fix.ts';
-import { evaluateAllConditions } from '#deploy/diagnose/checks.ts';
+import { type MachineChange, shellCommandOfChanges } from '#deploy/conditions/condition.ts';
+import { evaluateAllConditions } from '#deploy/diagnose/machine-checks.ts';
 import { makeChangeCommand } from '#deploy/machine/make-change.ts';
 import { type ProbeQuestion, parseProbe, probeCommand } from '#deploy/machine/probe.ts';
 import { Machine } from '../machine/machine.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { causeInLog, diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import type { ProbeAnswer } from '#deploy/machine/probe.ts';
-import { readOnlyView } from '#deploy/world/situation.ts';
+import { readOnlyView } from '#deploy/world/cluster-view.ts';
 import { unknown, type World } from '#deploy/world/world.ts';
 import { cluster, deployed, emptyWorld, silent, withContainer } from '../plan/worlds.ts';
 

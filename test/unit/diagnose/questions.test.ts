@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { diagnosisQuestions, logQuestions } from '#deploy/diagnose/questions.ts';
+import { diagnosisQuestions, logQuestions } from '#deploy/diagnose/evidence.ts';
 import { unknown } from '#deploy/world/world.ts';
 import { BE, desired, FE, healthy, worldWith } from './sick.ts';
 

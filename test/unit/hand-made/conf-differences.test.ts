@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { withConfDifferences } from '#deploy/hand-made/conf-differences.ts';
 import { containerDifferences, spillFolderDifference } from '#deploy/hand-made/container-differences.ts';
+import { freshMachine } from '#deploy/world/build-world.ts';
 import { parseCompiledConf } from '#deploy/world/conf-values.ts';
-import { freshMachine } from '#deploy/world/fresh-world.ts';
 import { known, unknown } from '#deploy/world/world.ts';
 import { Compiled } from '../world/compiled.ts';
 

@@ -3,12 +3,11 @@ import { lexer } from 'marked';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { compile } from '#compiler/compile.ts';
-import { changelogSince, isNewerProgramVersion } from '#deploy/install/changelog.ts';
-import { newClusterYaml, ownerFiles } from '#deploy/install/own-files.ts';
+import { newClusterYaml, ownerFiles } from '#deploy/install/owner-files.ts';
 import { bundledRelease } from '#deploy/install/program-files.ts';
 import type { ProgramRelease } from '#deploy/install/release.ts';
+import { changelogSince, isNewerProgramVersion, planUpdate, workflowPatch } from '#deploy/install/repository-update.ts';
 import { templateFiles } from '#deploy/install/template.ts';
-import { planUpdate, workflowPatch } from '#deploy/install/update-plan.ts';
 import { VERSION } from '#deploy/version.ts';
 import { headingSlugs } from '../../check/heading-slugs.ts';
 

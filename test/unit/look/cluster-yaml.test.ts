@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import { importRunningCluster } from '#deploy/look/cluster-yaml.ts';
 import type { InventoryByAddress, MachineInventory, RunningNode } from '#deploy/machine/machine-seen.ts';
-import type { ClusterSurvey } from '#deploy/starrocks/cluster-seen.ts';
+import type { ClusterSurvey } from '#deploy/starrocks/survey-types.ts';
 import { known, unknown } from '#deploy/world/world.ts';
 import { backend, cluster, container, disk, frontend, node } from './seen.ts';
 

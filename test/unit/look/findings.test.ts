@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { clusterFindings } from '#deploy/look/findings.ts';
-import type { ClusterSurvey, StorageDisk } from '#deploy/starrocks/cluster-seen.ts';
+import type { ClusterSurvey, StorageDisk } from '#deploy/starrocks/survey-types.ts';
 import { known } from '#deploy/world/world.ts';
 import { backend, cluster, disk, frontend } from './seen.ts';
 

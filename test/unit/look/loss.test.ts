@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { failureEffect } from '#deploy/look/loss.ts';
-import { membersByMachine } from '#deploy/look/machine.ts';
+import { failureEffect } from '#deploy/look/machine-states.ts';
+import { membersByMachine } from '#deploy/look/members.ts';
 import type { FailureEffect } from '#deploy/report/machine-table.ts';
-import type { ClusterSurvey } from '#deploy/starrocks/cluster-seen.ts';
-import { newBackendRow } from '#deploy/world/fresh-world.ts';
+import type { ClusterSurvey } from '#deploy/starrocks/survey-types.ts';
+import { newBackendRow } from '#deploy/world/build-world.ts';
 import { type BackendRow, known, unknown } from '#deploy/world/world.ts';
 import { backend, cluster, frontend } from './seen.ts';
 

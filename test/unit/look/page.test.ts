@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { assessCluster } from '#deploy/look/assessment.ts';
 import { assessmentPage } from '#deploy/look/page.ts';
 import type { MachineInventory, RunningNode } from '#deploy/machine/machine-seen.ts';
-import { textWidth } from '#deploy/report/table.ts';
-import type { ClusterSurvey } from '#deploy/starrocks/cluster-seen.ts';
+import { textWidth } from '#deploy/report/terminal-text.ts';
+import type { ClusterSurvey } from '#deploy/starrocks/survey-types.ts';
 import { known, unknown } from '#deploy/world/world.ts';
 import { backend, cluster, frontend } from './seen.ts';
 

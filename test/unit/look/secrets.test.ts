@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { compile } from '#compiler/compile.ts';
-import { holdsSecret } from '#compiler/rules/secret-conf.ts';
+import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import { assessCluster } from '#deploy/look/assessment.ts';
 import { importRunningCluster } from '#deploy/look/cluster-yaml.ts';
 import type { RunningNode } from '#deploy/machine/machine-seen.ts';
-import type { ClusterSurvey } from '#deploy/starrocks/cluster-seen.ts';
-import { describeSettingChanges } from '#deploy/world/changed-settings.ts';
+import type { ClusterSurvey } from '#deploy/starrocks/survey-types.ts';
+import { describeSettingChanges } from '#deploy/world/describe-changes.ts';
 import { known } from '#deploy/world/world.ts';
 import { backend, cluster, container, node } from './seen.ts';
 

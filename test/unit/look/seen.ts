@@ -1,5 +1,5 @@
 import type { InventoryContainer, RunningNode } from '#deploy/machine/machine-seen.ts';
-import type { ClusterSurvey, StorageDisk } from '#deploy/starrocks/cluster-seen.ts';
+import type { ClusterSurvey, StorageDisk } from '#deploy/starrocks/survey-types.ts';
 import { type BackendRow, type FrontendRow, known } from '#deploy/world/world.ts';
 
 export const frontend = (host: string, more: Partial<FrontendRow> = {}): FrontendRow => ({

@@ -25,7 +25,7 @@ import type {
   FeService,
   ServiceName,
 } from '#compiler/contract/cluster-json.ts';
-import type { ExecResult, SshConnection } from '#deploy/ssh/connect.ts';
+import type { ExecResult, SshConnection } from '#deploy/ssh/connection.ts';
 import { cluster as usualCluster } from '../plan/worlds.ts';
 import { withoutOthers } from './usual-commands.ts';
 import { uutils, withoutUutils } from './uutils.ts';

@@ -20,7 +20,7 @@ it('are found', () => {
 
 it('hold a function for each operation on a machine', () => {
   const functions = [...FULL_SESSION_SOURCE.matchAll(/^do_(\w+)\(\)/gm)].map(([, name]) => name);
-  // starrocks/try-storage.ts carries this one out.
+  // starrocks/storage-check.ts carries this one out.
   const kinds = Object.keys(machineOperations).filter(kind => kind !== 'tryVolume');
   expect(functions.sort()).toEqual([...kinds, 'logs', 'record', 'writeBackups'].sort());
 });

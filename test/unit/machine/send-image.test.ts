@@ -5,7 +5,7 @@ import { delimiter, join } from 'node:path';
 import { Duplex } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { ImageSender } from '#deploy/machine/send-image.ts';
-import type { SshConnection } from '#deploy/ssh/connect.ts';
+import type { SshConnection } from '#deploy/ssh/connection.ts';
 
 /**
  * A docker whose images are files with a line for each platform. Without `several`, it keeps one platform of each name, as

@@ -23,9 +23,9 @@ import { type CachedMachineFacts, observeCommand, parseObservation } from '#depl
 import type { SessionOperation } from '#deploy/machine/requests.ts';
 import { type MachineSession, openMachineSession, SESSION_SCRIPT } from '#deploy/machine/session.ts';
 import unlockScript from '#deploy/run/unlock.sh';
-import type { SshConnection } from '#deploy/ssh/connect.ts';
+import type { SshConnection } from '#deploy/ssh/connection.ts';
 import { newSshCounters } from '#deploy/ssh/counters.ts';
-import { shellQuote } from '#deploy/ssh/quote.ts';
+import { shellQuote } from '#deploy/ssh/shell-text.ts';
 import { known, UPGRADE_SWITCHES, type UpgradeSwitches, unknown } from '#deploy/world/world.ts';
 import { problemOf } from '../problem-of.ts';
 import { hostileTexts } from '../review/hostile.ts';

@@ -4,7 +4,7 @@ import { otherClusterProblems } from '#deploy/conditions/access.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
 import { verifyCluster } from '#deploy/verify/verify.ts';
-import { FULL_DEPLOY } from '#deploy/world/situation.ts';
+import { FULL_DEPLOY } from '#deploy/world/cluster-view.ts';
 import { type BackendRow, type FrontendRow, known, type World } from '#deploy/world/world.ts';
 import { recipe } from '../../worlds/recipe.ts';
 import { triple } from '../../worlds/triple.ts';

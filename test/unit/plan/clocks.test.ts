@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { buildView, isNodeUp } from '#deploy/world/situation.ts';
+import { buildView, isNodeUp } from '#deploy/world/cluster-view.ts';
 import { cluster, deployed, everything, withMachine, withRows } from './worlds.ts';
 
 const desired = cluster([{}, {}, { fe: null }]);

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { newBackendRow } from '#deploy/world/fresh-world.ts';
+import { newBackendRow } from '#deploy/world/build-world.ts';
+import { buildView, initialRunMemory } from '#deploy/world/cluster-view.ts';
 import { whyGateFails } from '#deploy/world/gates.ts';
-import { buildView, initialRunMemory } from '#deploy/world/situation.ts';
 import type { World } from '#deploy/world/world.ts';
 import {
   becomes,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { decideNext } from '#deploy/plan/next.ts';
 import { makePlan, simulateRun } from '#deploy/plan/plan.ts';
-import { buildView, EMPTY_RUN_MEMORY } from '#deploy/world/situation.ts';
+import { buildView, EMPTY_RUN_MEMORY } from '#deploy/world/cluster-view.ts';
 import { unknown, type World } from '#deploy/world/world.ts';
 import {
   becomes,

@@ -1,8 +1,8 @@
 import { afterEach, expect, it } from 'vitest';
-import { CONTAINER_CHANGES, type ContainerChange } from '#compiler/emit/next-restart.ts';
+import { CONTAINER_CHANGES, type ContainerChange } from '#compiler/emit/kept-digests.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
 import { settingsToChange } from '#deploy/repository/settings-to-change.ts';
-import { FULL_DEPLOY } from '#deploy/world/situation.ts';
+import { FULL_DEPLOY } from '#deploy/world/cluster-view.ts';
 import type { World } from '#deploy/world/world.ts';
 import { Compiled } from '../world/compiled.ts';
 

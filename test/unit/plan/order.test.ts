@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { updateFeData } from '#deploy/world/change-world.ts';
+import { updateFeData } from '#deploy/world/build-world.ts';
+import { buildView } from '#deploy/world/cluster-view.ts';
 import { whyGateFails } from '#deploy/world/gates.ts';
-import { buildView } from '#deploy/world/situation.ts';
 import { known, unknown, type World } from '#deploy/world/world.ts';
 import {
   becomes,

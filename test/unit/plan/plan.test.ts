@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { decideNext } from '#deploy/plan/next.ts';
 import { makePlan, simulateRun } from '#deploy/plan/plan.ts';
-import { withNewLeader } from '#deploy/world/change-world.ts';
-import { buildView, initialRunMemory } from '#deploy/world/situation.ts';
+import { withNewLeader } from '#deploy/world/build-world.ts';
+import { buildView, initialRunMemory } from '#deploy/world/cluster-view.ts';
 import { type Container, known, type ObservedMachine, unknown, type World } from '#deploy/world/world.ts';
 import {
   addedAgain,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { whyStepMustNotStart } from '#deploy/plan/refuse-step.ts';
-import { buildView, initialRunMemory } from '#deploy/world/situation.ts';
+import { buildView, initialRunMemory } from '#deploy/world/cluster-view.ts';
 import type { Step } from '#deploy/world/step.ts';
 import type { World } from '#deploy/world/world.ts';
 import { cluster, deployed, everything, stopped } from './worlds.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { decideNext } from '#deploy/plan/next.ts';
-import { buildView, initialRunMemory } from '#deploy/world/situation.ts';
+import { buildView, initialRunMemory } from '#deploy/world/cluster-view.ts';
 import { known, type World } from '#deploy/world/world.ts';
 import {
   cluster,

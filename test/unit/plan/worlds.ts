@@ -1,14 +1,20 @@
 import type { BeService, ClusterJson, CompiledHost, FeService, ToolService } from '#compiler/contract/cluster-json.ts';
 import { makePlan, simulateRun } from '#deploy/plan/plan.ts';
-import { afterHeartbeats } from '#deploy/world/after-heartbeats.ts';
-import { freshMachine, freshWorld } from '#deploy/world/fresh-world.ts';
-import { removedServicesByHost } from '#deploy/world/leaving-between.ts';
-import { FULL_DEPLOY } from '#deploy/world/situation.ts';
+import { removedServicesByHost } from '#deploy/review/assumed-world.ts';
+import { freshMachine, freshWorld } from '#deploy/world/build-world.ts';
+import { afterHeartbeats } from '#deploy/world/cluster-model.ts';
+import { FULL_DEPLOY } from '#deploy/world/cluster-view.ts';
 import type { SqlStatement } from '#deploy/world/sql-operations.ts';
-import type { Step } from '#deploy/world/step.ts';
-import { stepTitle } from '#deploy/world/step.ts';
-import type { BackendRow, ClusterRows, Container, FrontendRow, ObservedMachine, World } from '#deploy/world/world.ts';
-import { known } from '#deploy/world/world.ts';
+import { type Step, stepTitle } from '#deploy/world/step.ts';
+import {
+  type BackendRow,
+  type ClusterRows,
+  type Container,
+  type FrontendRow,
+  known,
+  type ObservedMachine,
+  type World,
+} from '#deploy/world/world.ts';
 
 export const everything = FULL_DEPLOY;
 

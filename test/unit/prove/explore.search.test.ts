@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { type Exploration, type ExplorationBounds, exploreStates } from '#deploy/prove/explore.ts';
+import { type Exploration, type ExplorationBounds, exploreStates } from '#deploy/prove/prove.ts';
 import type { BackendRow, World } from '#deploy/world/world.ts';
 import {
   addedAgain,

@@ -1,12 +1,11 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { exploreStates } from '#deploy/prove/explore.ts';
 import { invariantViolations } from '#deploy/prove/invariants.ts';
-import { provePlan } from '#deploy/prove/prove.ts';
+import { exploreStates, provePlan } from '#deploy/prove/prove.ts';
+import { newBackendRow, newFrontendRow } from '#deploy/world/build-world.ts';
 import { SQL_ENTRIES_BY_ACTION } from '#deploy/world/by-sql/table.ts';
-import { newBackendRow, newFrontendRow } from '#deploy/world/fresh-world.ts';
-import type { RunRequest } from '#deploy/world/situation.ts';
+import type { RunRequest } from '#deploy/world/cluster-view.ts';
 import type { Step } from '#deploy/world/step.ts';
 import { IPV4_MAPPED_PREFIX, unknown, type World } from '#deploy/world/world.ts';
 import {

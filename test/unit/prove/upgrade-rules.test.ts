@@ -2,11 +2,11 @@ import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { decideNext } from '#deploy/plan/next.ts';
 import { simulateRun } from '#deploy/plan/plan.ts';
-import { exploreStates } from '#deploy/prove/explore.ts';
 import { invariantViolations } from '#deploy/prove/invariants.ts';
+import { exploreStates } from '#deploy/prove/prove.ts';
+import { buildView } from '#deploy/world/cluster-view.ts';
+import { timedOutAnswer } from '#deploy/world/liveness.ts';
 import { afterOperation } from '#deploy/world/operation.ts';
-import { buildView } from '#deploy/world/situation.ts';
-import { timedOutAnswer } from '#deploy/world/slow-answer.ts';
 import type { Step } from '#deploy/world/step.ts';
 import type { World } from '#deploy/world/world.ts';
 import {

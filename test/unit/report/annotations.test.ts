@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { runAnnotations } from '#deploy/report/annotations.ts';
-import { reportJson } from '#deploy/report/json.ts';
+import { reportJson } from '#deploy/report/run-report.ts';
+import { runAnnotations } from '#deploy/report/workflow-log.ts';
 import { hostile, report } from './sample.ts';
 
 const problem = (at: number) => ({

@@ -1,8 +1,7 @@
 import { expect, it } from 'vitest';
-import { runScreen } from '#deploy/report/screen.ts';
-import { withNodeDiagnosis } from '#deploy/run/explained.ts';
-import { WaitTimer } from '#deploy/run/waits.ts';
-import { readOnlyView } from '#deploy/world/situation.ts';
+import { runScreen } from '#deploy/report/run-screen.ts';
+import { WaitTimer, withNodeDiagnosis } from '#deploy/run/waits.ts';
+import { readOnlyView } from '#deploy/world/cluster-view.ts';
 import { FEW_FILES, WRONG_VALUE } from '../diagnose/failed-starts.ts';
 import { BE, desired, diagnosed, worldWith } from '../diagnose/sick.ts';
 import { report } from './sample.ts';

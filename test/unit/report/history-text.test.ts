@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
-import { auditRecord } from '#deploy/report/audit-record.ts';
-import { auditRecordText } from '#deploy/report/history-text.ts';
+import { auditRecord, auditRecordText } from '#deploy/report/audit-record.ts';
 import { report } from './sample.ts';
 
 const told = (changes: Parameters<typeof report>[0]): string | undefined =>

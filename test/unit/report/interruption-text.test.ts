@@ -1,9 +1,8 @@
 import { expect, it } from 'vitest';
-import { auditRecord } from '#deploy/report/audit-record.ts';
-import { auditRecordText } from '#deploy/report/history-text.ts';
+import { auditRecord, auditRecordText } from '#deploy/report/audit-record.ts';
 import { interruptionText } from '#deploy/report/interruption-text.ts';
-import { jobSummary } from '#deploy/report/summary.ts';
-import { runLog } from '#deploy/report/terminal.ts';
+import { jobSummary } from '#deploy/report/job-summary.ts';
+import { runLog } from '#deploy/report/run-log.ts';
 import type { ClientInterruption, StatementStats } from '#deploy/verify/interruption.ts';
 import { report } from './sample.ts';
 

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { escapeWorkflowCommands } from '#deploy/report/log-text.ts';
 import { plainProgress } from '#deploy/report/progress.ts';
-import { runLog } from '#deploy/report/terminal.ts';
+import { runLog } from '#deploy/report/run-log.ts';
+import { escapeWorkflowCommands } from '#deploy/report/workflow-log.ts';
 import { hostileTexts } from '../review/hostile.ts';
 import { hostile } from './sample.ts';
 

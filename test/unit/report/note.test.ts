@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { Problem } from '#deploy/error.ts';
+import { jobSummary } from '#deploy/report/job-summary.ts';
 import { mergedProblemNotes, newNote, postponedNotes } from '#deploy/report/note.ts';
 import { noteInLog } from '#deploy/report/note-log.ts';
 import { noteAsListItem, noteAsParagraphs, noteInBox } from '#deploy/report/note-markdown.ts';
 import { fitNotes, noteOnScreen } from '#deploy/report/note-screen.ts';
-import { jobSummary } from '#deploy/report/summary.ts';
 import { report } from './sample.ts';
 
 const hosts = Array.from({ length: 30 }, (_, at) => `10.0.0.${at + 1}`);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { runScreen } from '#deploy/report/screen.ts';
-import { timedOutAnswer } from '#deploy/world/slow-answer.ts';
+import { runScreen } from '#deploy/report/run-screen.ts';
+import { timedOutAnswer } from '#deploy/world/liveness.ts';
 import { unknown, type World } from '#deploy/world/world.ts';
 import { cluster, deployed, emptyWorld, stopped } from '../plan/worlds.ts';
 import { reportOf, unasked } from './days.ts';

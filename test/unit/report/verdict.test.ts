@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { publishDriftIssue } from '#deploy/action/drift.ts';
-import { exitCodeOfReport } from '#deploy/cli/terminal-options.ts';
-import { runAnnotations } from '#deploy/report/annotations.ts';
+import { publishDriftIssue } from '#deploy/action/action.ts';
+import { exitCodeOfReport } from '#deploy/cli/run-in-terminal.ts';
 import { driftRows } from '#deploy/report/drift-issue.ts';
-import { jobSummary } from '#deploy/report/summary.ts';
-import { runLog } from '#deploy/report/terminal.ts';
+import { jobSummary } from '#deploy/report/job-summary.ts';
+import { runLog } from '#deploy/report/run-log.ts';
 import { durationText, hasChanges, runVerdict } from '#deploy/report/verdict.ts';
+import { runAnnotations } from '#deploy/report/workflow-log.ts';
 import { report } from './sample.ts';
 
 const hosts = (...outcomes: ('failed' | 'not-reached' | 'applied' | 'planned')[]) =>

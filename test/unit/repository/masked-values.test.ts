@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { maskedValues } from '#deploy/repository/masked-values.ts';
+import { maskedValues } from '#deploy/repository/secrets.ts';
 import { cluster } from '../plan/worlds.ts';
 
 it('are found in the conf files, and ordinary words are left readable', () => {

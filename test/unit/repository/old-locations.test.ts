@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { findRemovedLocations } from '#deploy/repository/old-locations.ts';
+import { findRemovedLocations } from '#deploy/repository/earlier-settings.ts';
 import { known, type World } from '#deploy/world/world.ts';
 import { cluster, deployed, type HostSketch } from '../plan/worlds.ts';
 import { gitIn } from './git-in.ts';

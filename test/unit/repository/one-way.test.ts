@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { findDowngradeBlockers } from '#deploy/repository/one-way.ts';
+import { findDowngradeBlockers } from '#deploy/repository/earlier-settings.ts';
 import { cluster, deployed } from '../plan/worlds.ts';
 import { gitIn } from './git-in.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
-import { readServiceSecrets } from '#deploy/repository/service-secrets.ts';
+import { readServiceSecrets } from '#deploy/repository/secrets.ts';
 
 const { clusterJson } = compile({
   file: 'cluster.yaml',

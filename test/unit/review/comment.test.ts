@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { failedPlanComment, planComment, planCommentMarker } from '#deploy/report/comment.ts';
 import { markdownPage } from '#deploy/report/markdown.ts';
+import { failedPlanComment, planComment, planCommentMarker } from '#deploy/report/plan-comment.ts';
 import { reviewChange } from '#deploy/review/review.ts';
 import { hostileReview, hostileTexts } from './hostile.ts';
 import { sides, three, yaml } from './sides.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { describeDataFolders } from '#deploy/review/data-folders.ts';
+import { describeDataFolders } from '#deploy/review/headline.ts';
 import { cluster, emptyMachine } from '../plan/worlds.ts';
 
 const on = (mount: string | undefined, gb: number) => (_: string) => ({

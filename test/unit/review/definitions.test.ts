@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { reviewChange } from '#deploy/review/review.ts';
-import { describeDefinitionChanges } from '#deploy/world/changed-definitions.ts';
+import { describeDefinitionChanges } from '#deploy/world/describe-changes.ts';
 import { side, sides, three, yaml } from './sides.ts';
 
 const headline = (before: string, after: string): string =>

@@ -1,7 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { CONTAINER_CHANGES, type ContainerChange } from '#compiler/emit/next-restart.ts';
-import { reviewChange } from '#deploy/review/review.ts';
-import type { BaseAndHead } from '#deploy/review/sides.ts';
+import { CONTAINER_CHANGES, type ContainerChange } from '#compiler/emit/kept-digests.ts';
+import { type BaseAndHead, reviewChange } from '#deploy/review/review.ts';
 import { sides, three, yaml } from './sides.ts';
 
 const changes = CONTAINER_CHANGES as ContainerChange[];

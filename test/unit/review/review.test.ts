@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { planComment } from '#deploy/report/comment.ts';
 import { escapeMarkdown } from '#deploy/report/markdown.ts';
+import { planComment } from '#deploy/report/plan-comment.ts';
 import { reviewChange } from '#deploy/review/review.ts';
 import { sides, three, yaml } from './sides.ts';
 

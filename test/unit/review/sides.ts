@@ -1,6 +1,6 @@
 import { compile } from '#compiler/compile.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import type { BaseAndHead } from '#deploy/review/sides.ts';
+import type { BaseAndHead } from '#deploy/review/review.ts';
 
 interface Side {
   readonly json: ClusterJson;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
-import type { RunRequest } from '#deploy/world/situation.ts';
+import type { RunRequest } from '#deploy/world/cluster-view.ts';
 import { stepTitle } from '#deploy/world/step.ts';
 import { type HandMadeContainer, unknown, type World } from '#deploy/world/world.ts';
 import { cluster, deployed, everything, stopped, withMachine, withRows } from '../plan/worlds.ts';

@@ -3,15 +3,15 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { waveImpacts } from '#deploy/plan/impact.ts';
 import { decideNext } from '#deploy/plan/next.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { exploreStates } from '#deploy/prove/explore.ts';
 import { invariantViolations } from '#deploy/prove/invariants.ts';
+import { exploreStates } from '#deploy/prove/prove.ts';
 import type { StepRecord } from '#deploy/run/contract.ts';
-import { withFoldedReadmissions } from '#deploy/run/folded-steps.ts';
+import { withFoldedReadmissions } from '#deploy/run/make-report.ts';
 import { newRunState } from '#deploy/run/run-state.ts';
 import { verifyCluster } from '#deploy/verify/verify.ts';
 import { withBlacklistEntry } from '#deploy/world/blacklists.ts';
+import { buildView, initialRunMemory, type RunRequest } from '#deploy/world/cluster-view.ts';
 import { afterOperations, type Operation } from '#deploy/world/operation.ts';
-import { buildView, initialRunMemory, type RunRequest } from '#deploy/world/situation.ts';
 import { stepTitle } from '#deploy/world/step.ts';
 import { known, unknown, type World } from '#deploy/world/world.ts';
 import {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { approvalOf, unapprovedSteps } from '#deploy/plan/approval.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { exploreStates } from '#deploy/prove/explore.ts';
 import { invariantViolations } from '#deploy/prove/invariants.ts';
+import { exploreStates } from '#deploy/prove/prove.ts';
 import { settingsToChange } from '#deploy/repository/settings-to-change.ts';
-import { withNewLeader } from '#deploy/world/change-world.ts';
-import { FULL_DEPLOY, type RunRequest } from '#deploy/world/situation.ts';
+import { withNewLeader } from '#deploy/world/build-world.ts';
+import { FULL_DEPLOY, type RunRequest } from '#deploy/world/cluster-view.ts';
 import type { Step } from '#deploy/world/step.ts';
 import type { World } from '#deploy/world/world.ts';
 import { plannedSteps, withContainer } from '../plan/worlds.ts';

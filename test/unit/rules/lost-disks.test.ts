@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { makePlan, simulateRun } from '#deploy/plan/plan.ts';
-import { exploreStates } from '#deploy/prove/explore.ts';
 import { invariantViolations } from '#deploy/prove/invariants.ts';
+import { exploreStates } from '#deploy/prove/prove.ts';
 import { verifyCluster } from '#deploy/verify/verify.ts';
 import { failuresAmong } from '#deploy/world/step.ts';
 import { known, unknown, type World } from '#deploy/world/world.ts';

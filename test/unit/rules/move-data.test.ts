@@ -5,7 +5,7 @@ import { decideNext } from '#deploy/plan/next.ts';
 import { makePlan, simulateRun } from '#deploy/plan/plan.ts';
 import { invariantViolations } from '#deploy/prove/invariants.ts';
 import { provePlan } from '#deploy/prove/prove.ts';
-import { readOnlyView } from '#deploy/world/situation.ts';
+import { readOnlyView } from '#deploy/world/cluster-view.ts';
 import { stepTitle } from '#deploy/world/step.ts';
 import type { BackendRow, DataCopy, ObservedMachine, World } from '#deploy/world/world.ts';
 import {

@@ -4,8 +4,8 @@ import { makePlan } from '#deploy/plan/plan.ts';
 import { invariantViolations } from '#deploy/prove/invariants.ts';
 import { provePlan } from '#deploy/prove/prove.ts';
 import { summarizeLivePlan } from '#deploy/review/headline.ts';
-import { nodeServicesOf } from '#deploy/world/place.ts';
-import { withDeclaredAddresses, withRegisteredAddress } from '#deploy/world/registered.ts';
+import { withDeclaredAddresses, withRegisteredAddress } from '#deploy/world/host-names.ts';
+import { nodeServicesOf } from '#deploy/world/placement.ts';
 import { known, type ObservedMachine, unknown, type World } from '#deploy/world/world.ts';
 import {
   cluster,

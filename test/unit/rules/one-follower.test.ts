@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { exploreStates } from '#deploy/prove/explore.ts';
 import { invariantViolations } from '#deploy/prove/invariants.ts';
-import { withNewLeader } from '#deploy/world/change-world.ts';
+import { exploreStates } from '#deploy/prove/prove.ts';
+import { withNewLeader } from '#deploy/world/build-world.ts';
 import type { Operation } from '#deploy/world/operation.ts';
 import type { Step } from '#deploy/world/step.ts';
 import { becomes, cluster, everything, type HostSketch, plannedSteps, rowsOf, story } from '../plan/worlds.ts';

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
 import { invariantViolations } from '#deploy/prove/invariants.ts';
-import type { RunRequest } from '#deploy/world/situation.ts';
+import type { RunRequest } from '#deploy/world/cluster-view.ts';
 import { stepTitle } from '#deploy/world/step.ts';
 import type { ObservedMachine, World } from '#deploy/world/world.ts';
 import { cluster, deployed, plannedSteps, stopped, withMachine } from '../plan/worlds.ts';

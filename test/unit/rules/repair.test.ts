@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
 import { provePlan } from '#deploy/prove/prove.ts';
 import type { Intent } from '#deploy/verbs.ts';
-import { withNewLeader } from '#deploy/world/change-world.ts';
-import type { RunRequest } from '#deploy/world/situation.ts';
+import { withNewLeader } from '#deploy/world/build-world.ts';
+import type { RunRequest } from '#deploy/world/cluster-view.ts';
 import { stepTitle } from '#deploy/world/step.ts';
 import { type BackendRow, unknown, type World } from '#deploy/world/world.ts';
 import {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { exploreStates } from '#deploy/prove/explore.ts';
+import { exploreStates } from '#deploy/prove/prove.ts';
 import { settingsToChange, wantedAndCurrentTexts } from '#deploy/repository/settings-to-change.ts';
 import { rolloutDangers } from '#deploy/review/headline.ts';
 import { setByHandDeviations, unreadSettingDeviations } from '#deploy/verify/settings.ts';
-import { findSettingDrift, type RunningSetting } from '#deploy/world/running-settings.ts';
-import { FULL_DEPLOY, readOnlyView } from '#deploy/world/situation.ts';
+import { FULL_DEPLOY, readOnlyView } from '#deploy/world/cluster-view.ts';
+import { findSettingDrift, type RunningSetting } from '#deploy/world/setting-drift.ts';
 import { known, unknown, type World } from '#deploy/world/world.ts';
 import { Compiled } from '../world/compiled.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { decideNext } from '#deploy/plan/next.ts';
 import { simulateRun } from '#deploy/plan/plan.ts';
-import { buildView, initialRunMemory } from '#deploy/world/situation.ts';
+import { buildView, initialRunMemory } from '#deploy/world/cluster-view.ts';
 import type { World } from '#deploy/world/world.ts';
 import {
   cluster,

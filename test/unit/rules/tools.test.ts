@@ -2,8 +2,14 @@ import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { decideNext } from '#deploy/plan/next.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { exploreStates } from '#deploy/prove/explore.ts';
-import { buildView, initialRunMemory, type RunMemory, type RunRequest, readOnlyView } from '#deploy/world/situation.ts';
+import { exploreStates } from '#deploy/prove/prove.ts';
+import {
+  buildView,
+  initialRunMemory,
+  type RunMemory,
+  type RunRequest,
+  readOnlyView,
+} from '#deploy/world/cluster-view.ts';
 import { stepTitle } from '#deploy/world/step.ts';
 import { known, type World } from '#deploy/world/world.ts';
 import {

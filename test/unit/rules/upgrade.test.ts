@@ -1,11 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { decideNext } from '#deploy/plan/next.ts';
 import { makePlan, simulateRun } from '#deploy/plan/plan.ts';
-import { afterHeartbeats } from '#deploy/world/after-heartbeats.ts';
-import { updateFeData } from '#deploy/world/change-world.ts';
-import type { Operation } from '#deploy/world/operation.ts';
-import { afterOperation } from '#deploy/world/operation.ts';
-import { buildView } from '#deploy/world/situation.ts';
+import { updateFeData } from '#deploy/world/build-world.ts';
+import { afterHeartbeats } from '#deploy/world/cluster-model.ts';
+import { buildView } from '#deploy/world/cluster-view.ts';
+import { afterOperation, type Operation } from '#deploy/world/operation.ts';
 import type { Step } from '#deploy/world/step.ts';
 import { known, type UpgradeSwitches, unknown, type World } from '#deploy/world/world.ts';
 import {

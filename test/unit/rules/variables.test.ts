@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { exploreStates } from '#deploy/prove/explore.ts';
+import { exploreStates } from '#deploy/prove/prove.ts';
+import { assumedWorld } from '#deploy/review/assumed-world.ts';
 import { reviewChange } from '#deploy/review/review.ts';
-import { assumedWorld } from '#deploy/review/world-of.ts';
-import { updateRows } from '#deploy/world/change-world.ts';
-import { FULL_DEPLOY } from '#deploy/world/situation.ts';
+import { updateRows } from '#deploy/world/build-world.ts';
+import { FULL_DEPLOY } from '#deploy/world/cluster-view.ts';
 import type { GlobalVariable, World } from '#deploy/world/world.ts';
 import { plannedSteps } from '../plan/worlds.ts';
 import { side, three } from '../review/sides.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { waitForTabletRepairs } from '#deploy/run/await-repairs.ts';
-import { buildView, initialRunMemory } from '#deploy/world/situation.ts';
+import { waitForTabletRepairs } from '#deploy/run/tablet-waits.ts';
+import { buildView, initialRunMemory } from '#deploy/world/cluster-view.ts';
 import type { World } from '#deploy/world/world.ts';
 import { cluster, deployed, everything, meets, stopped, withRows } from '../plan/worlds.ts';
 

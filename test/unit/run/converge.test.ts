@@ -5,11 +5,9 @@ import { approvalOf } from '#deploy/plan/approval.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
 import type { Fleet, OnProgress } from '#deploy/run/contract.ts';
 import { converge } from '#deploy/run/converge.ts';
-import { afterHeartbeats } from '#deploy/world/after-heartbeats.ts';
-import type { Operation } from '#deploy/world/operation.ts';
-import { operationOutcomes } from '#deploy/world/operation.ts';
-import type { Container, World } from '#deploy/world/world.ts';
-import { known, unknown } from '#deploy/world/world.ts';
+import { afterHeartbeats } from '#deploy/world/cluster-model.ts';
+import { type Operation, operationOutcomes } from '#deploy/world/operation.ts';
+import { type Container, known, unknown, type World } from '#deploy/world/world.ts';
 import {
   becomes,
   cluster,

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { diagnosisQuestions } from '#deploy/diagnose/questions.ts';
-import { diagnoseRun } from '#deploy/run/ask-machines.ts';
+import { diagnosisQuestions } from '#deploy/diagnose/evidence.ts';
 import type { ClusterMachines } from '#deploy/run/fleet.ts';
+import { diagnoseRun } from '#deploy/run/probe-machines.ts';
 import { newRunState, type RunOptions } from '#deploy/run/run-state.ts';
 import { desired, FE, worldWith } from '../diagnose/sick.ts';
 

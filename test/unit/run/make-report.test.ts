@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { exitCodeOfReport } from '#deploy/cli/terminal-options.ts';
+import { exitCodeOfReport } from '#deploy/cli/run-in-terminal.ts';
 import { DeployError, type Problem } from '#deploy/error.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
+import { jobSummary } from '#deploy/report/job-summary.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { jobSummary } from '#deploy/report/summary.ts';
 import { failsWorkflowJob, hasChanges, runVerdict } from '#deploy/report/verdict.ts';
 import type { StepRecord } from '#deploy/run/contract.ts';
 import { buildRunReport } from '#deploy/run/make-report.ts';

@@ -1,7 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { changePassword } from '#deploy/run/change-password.ts';
-import { readNewPassword } from '#deploy/run/new-password.ts';
-import type { RunInput } from '#deploy/run/start.ts';
+import { changePassword, readNewPassword } from '#deploy/run/change-password.ts';
+import type { RunInput } from '#deploy/run/prepare-run.ts';
 import { Project } from '../../e2e/project.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
 import { three, yaml } from '../review/sides.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { oldComposeFileNotes } from '#deploy/run/old-compose-files.ts';
+import { oldComposeFileNotes } from '#deploy/run/make-report.ts';
 import { cluster, deployed } from '../plan/worlds.ts';
 
 it('a person who hands a cluster over is told which files would start it again', () => {

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { encodeApproval } from '#deploy/run/approval-text.ts';
-import type { RunInput } from '#deploy/run/start.ts';
+import { encodeApproval } from '#deploy/run/approval.ts';
+import type { RunInput } from '#deploy/run/prepare-run.ts';
 import type { Verb } from '#deploy/verbs.ts';
 import { Project } from '../../e2e/project.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';

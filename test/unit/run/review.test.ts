@@ -7,7 +7,7 @@ import {
   commentsOnRemovedClusters,
   publishReviewComment,
   reviewPullRequest,
-} from '#deploy/action/review-pull-request.ts';
+} from '#deploy/action/review.ts';
 import { DeployError } from '#deploy/error.ts';
 import { escapeMarkdown } from '#deploy/report/markdown.ts';
 import { keyFingerprint } from '#deploy/ssh/known-hosts.ts';

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { dropLeftoverTestRows, RowWriter } from '#deploy/run/row-writer.ts';
-import type { WriteKind } from '#deploy/starrocks/row-statements.ts';
 import { errorHeadline } from '#deploy/starrocks/sql-failure.ts';
+import type { WriteKind } from '#deploy/starrocks/write-check-tables.ts';
 import { type Answer, dial, type FakeFe, fakeFe } from '../starrocks/fake-fe.ts';
 import { type FakeHttp, fakeBeHttp, fakeFeHttp, type HttpAnswer } from '../starrocks/fake-loads.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { TabletWatch } from '#deploy/run/tablet-watch.ts';
-import { readOnlyView } from '#deploy/world/situation.ts';
+import { TabletWatch } from '#deploy/run/tablet-waits.ts';
+import { readOnlyView } from '#deploy/world/cluster-view.ts';
 import type { UnhealthyTablet } from '#deploy/world/unhealthy-tablets.ts';
 import { type Known, known, unknown } from '#deploy/world/world.ts';
 import { cluster, deployed, meets, plannedSteps, uploaded, withUnhealthy } from '../plan/worlds.ts';

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { adaptToAddressKind } from '#compiler/emit/text-for.ts';
+import { adaptToAddressKind } from '#compiler/emit/host-folder.ts';
 import beEntrypoint from '#compiler/scripts/be-entrypoint.sh';
 import feEntrypoint from '#compiler/scripts/fe-entrypoint.sh';
 import { backends, ContainerRoot, frontends } from './container.ts';

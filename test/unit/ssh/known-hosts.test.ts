@@ -2,6 +2,7 @@ import { createHmac } from 'node:crypto';
 import ssh2 from 'ssh2';
 import { describe, expect, it } from 'vitest';
 import { DeployError } from '#deploy/error.ts';
+import { hostKeyCheckFor } from '#deploy/ssh/host-key.ts';
 import {
   indexHashedHosts,
   type KnownHosts,
@@ -12,7 +13,6 @@ import {
   parseKnownHosts,
   sshHostName,
 } from '#deploy/ssh/known-hosts.ts';
-import { hostKeyCheckFor } from '#deploy/ssh/pin.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
 
 const made = (type: 'ed25519' | 'ecdsa' | 'rsa') => {

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
+import { ConnectionPool } from '#deploy/ssh/connection-pool.ts';
 import { newSshCounters, type SshCounters } from '#deploy/ssh/counters.ts';
 import type { SshTarget } from '#deploy/ssh/login-failure.ts';
-import { ConnectionPool } from '#deploy/ssh/reach.ts';
 import { problemOf } from '../problem-of.ts';
 import { describeWithSshd, Sshds } from './sshd.ts';
 

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { shellQuote } from '#deploy/ssh/quote.ts';
+import { shellQuote } from '#deploy/ssh/shell-text.ts';
 import { hostileTexts } from '../review/hostile.ts';
 
 const hostile = [

@@ -1,8 +1,7 @@
 import { expect, it } from 'vitest';
 import observeScript from '#deploy/machine/observe.sh';
 import { SESSION_SCRIPT } from '#deploy/machine/session.ts';
-import { shellQuote } from '#deploy/ssh/quote.ts';
-import { minifyScript } from '#deploy/ssh/short-script.ts';
+import { minifyScript, shellQuote } from '#deploy/ssh/shell-text.ts';
 
 it('a shorter script lacks indentation, and the lines that are empty or only comments', () => {
   expect(minifyScript("# a\n\nif x; then\n  # b\n  echo '#c' # d\nfi\n")).toBe("if x; then\necho '#c' # d\nfi\n");

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { countRunningBackups } from '#deploy/starrocks/backup-jobs.ts';
 import type { SqlRow } from '#deploy/starrocks/rows.ts';
+import { countRunningBackups } from '#deploy/starrocks/running-jobs.ts';
 import { SqlFailure } from '#deploy/starrocks/sql-failure.ts';
 
 const running = async (answers: Readonly<Record<string, readonly SqlRow[]>>) => {

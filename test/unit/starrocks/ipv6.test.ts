@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { isEquivalentSetting } from '#deploy/hand-made/same-setting.ts';
-import { parseResolvedNames, resolveNamesCommand } from '#deploy/machine/look-up.ts';
-import { addressRangeText } from '#deploy/report/address-range.ts';
+import { isEquivalentSetting } from '#deploy/hand-made/conf-differences.ts';
+import { parseResolvedNames, resolveNamesCommand } from '#deploy/machine/connections.ts';
+import { addressRangeText } from '#deploy/report/addresses.ts';
 import { escapeMarkdown } from '#deploy/report/markdown.ts';
-import { mergeSentences } from '#deploy/report/same-problems.ts';
-import { backendAddressSteps } from '#deploy/starrocks/move-backend.ts';
+import { mergeSentences } from '#deploy/report/note.ts';
+import { backendAddressSteps } from '#deploy/starrocks/apply-statement.ts';
+import { nodeStatementText } from '#deploy/starrocks/node-statements.ts';
 import { parseBackendRows } from '#deploy/starrocks/rows.ts';
-import { nodeStatementText } from '#deploy/starrocks/statements.ts';
 import { transcript } from './transcript.ts';
 
 it('a statement has an IPv6 address in brackets, and nothing else that has colons', () => {

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import type { Duplex } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { StatementResult } from '#deploy/starrocks/answer.ts';
+import type { StatementResult } from '#deploy/starrocks/client.ts';
 import { LeaderSession } from '#deploy/starrocks/leader-session.ts';
 import type { SqlRow } from '#deploy/starrocks/rows.ts';
 import { dial, type FakeFe, fakeFe, type Answer as Reply } from './fake-fe.ts';

@@ -1,6 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { applyStatement } from '#deploy/starrocks/apply-statement.ts';
-import { backendAddressSteps } from '#deploy/starrocks/move-backend.ts';
+import { applyStatement, backendAddressSteps } from '#deploy/starrocks/apply-statement.ts';
 import type { SqlRow } from '#deploy/starrocks/rows.ts';
 import { type Answer, type FakeFe, fakeFe } from './fake-fe.ts';
 import { transcript } from './transcript.ts';

@@ -3,7 +3,7 @@ import { Duplex } from 'node:stream';
 import { afterEach, expect, test } from 'vitest';
 import { type MachineRoute, observeCluster, probeNode } from '#deploy/starrocks/cluster-state.ts';
 import { LiveCluster } from '#deploy/starrocks/live-cluster.ts';
-import { timedOutAnswer } from '#deploy/world/slow-answer.ts';
+import { timedOutAnswer } from '#deploy/world/liveness.ts';
 import { cluster, deployed, withBackends } from '../plan/worlds.ts';
 import { type Answer, dial, type FakeFe, fakeFe } from './fake-fe.ts';
 import { transcript } from './transcript.ts';

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { SqlRow } from '#deploy/starrocks/rows.ts';
-import { observeScarceTablets } from '#deploy/starrocks/scarce-tablets.ts';
+import { observeScarceTablets } from '#deploy/starrocks/table-replicas.ts';
 import { type Answer, type FakeFe, fakeFe } from './fake-fe.ts';
 
 let fe: FakeFe;

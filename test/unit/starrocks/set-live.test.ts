@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { applyLiveSettings } from '#deploy/starrocks/set-live.ts';
+import { applyLiveSettings } from '#deploy/starrocks/live-settings.ts';
 import { problemOf } from '../problem-of.ts';
 import { type Answer, type FakeFe, fakeFe } from './fake-fe.ts';
 import { transcript } from './transcript.ts';

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { SqlRow } from '#deploy/starrocks/rows.ts';
 import { SqlFailure } from '#deploy/starrocks/sql-failure.ts';
 import { SURVEY_LIMITS, surveyCluster } from '#deploy/starrocks/survey.ts';
-import type { SurveyLimits } from '#deploy/starrocks/survey-access.ts';
+import type { SurveyLimits } from '#deploy/starrocks/survey-types.ts';
 import { type Answer, type FakeFe, fakeFe } from './fake-fe.ts';
 import { transcript } from './transcript.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { clusterFindings } from '#deploy/look/findings.ts';
 import { declaredMachineStates } from '#deploy/look/machine-states.ts';
-import { parseTabletCounts, tabletHealthOf } from '#deploy/starrocks/tablet-health.ts';
+import { parseTabletCounts, tabletHealthOf } from '#deploy/starrocks/replicas.ts';
 import { known } from '#deploy/world/world.ts';
 import { cluster as seen } from '../look/seen.ts';
 import { cluster, deployed, withRows } from '../plan/worlds.ts';

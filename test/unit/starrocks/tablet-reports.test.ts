@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { withTabletReportTimes } from '#deploy/starrocks/tablet-reports.ts';
-import { newBackendRow } from '#deploy/world/fresh-world.ts';
+import { withTabletReportTimes } from '#deploy/starrocks/time-zones.ts';
+import { newBackendRow } from '#deploy/world/build-world.ts';
 
 const now = Date.parse('2026-01-01T12:00:30Z');
 const row = (host: string, time: string) => ({

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { classifySqlError, isTransientFault } from '#deploy/starrocks/texts.ts';
+import { classifySqlError, isTransientFault } from '#deploy/starrocks/sql-failure.ts';
 import { refusal } from './transcript.ts';
 
 test.each([

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { applySettingsOnTrial, type NodeHealth } from '#deploy/starrocks/try-settings.ts';
-import { newFrontendRow } from '#deploy/world/fresh-world.ts';
+import { applySettingsOnTrial, type NodeHealth } from '#deploy/starrocks/live-settings.ts';
+import { newFrontendRow } from '#deploy/world/build-world.ts';
 import type { FrontendRow } from '#deploy/world/world.ts';
 import { problemOf } from '../problem-of.ts';
 import { type FakeFe, fakeFe } from './fake-fe.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { parseBackendRows, parseFrontendRows, type SqlRow } from '#deploy/starrocks/rows.ts';
-import { rowsInUtc, zoneOffsetOf } from '#deploy/starrocks/utc.ts';
+import { rowsInUtc, zoneOffsetOf } from '#deploy/starrocks/time-zones.ts';
 import { transcript } from './transcript.ts';
 
 const HOUR = 3_600_000;

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { observeWideTables } from '#deploy/starrocks/wide-tables.ts';
+import { observeWideTables } from '#deploy/starrocks/table-replicas.ts';
 import { type Answer, type FakeFe, fakeFe } from './fake-fe.ts';
 
 let fe: FakeFe;

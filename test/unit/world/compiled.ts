@@ -1,6 +1,6 @@
 import { DIGESTS_FILE, parseDigestsFile } from '#compiler/emit/kept-digests.ts';
-import type { DesiredState } from '#deploy/repository/desired.ts';
-import { assumedWorld } from '#deploy/review/world-of.ts';
+import type { DesiredState } from '#deploy/repository/desired-state.ts';
+import { assumedWorld } from '#deploy/review/assumed-world.ts';
 import { known, type World } from '#deploy/world/world.ts';
 import { side, three } from '../review/sides.ts';
 

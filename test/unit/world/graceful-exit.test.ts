@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
 import { provePlan } from '#deploy/prove/prove.ts';
 import { stopOperation } from '#deploy/rules/rule.ts';
+import { buildView, type RunRequest } from '#deploy/world/cluster-view.ts';
 import { withGracefulExit } from '#deploy/world/graceful-exit.ts';
 import type { Operation } from '#deploy/world/operation.ts';
-import { buildView, type RunRequest } from '#deploy/world/situation.ts';
 import { stepTitle } from '#deploy/world/step.ts';
 import type { World } from '#deploy/world/world.ts';
 import {

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { makePlan } from '#deploy/plan/plan.ts';
 import { stateKey } from '#deploy/prove/state-key.ts';
-import { afterHeartbeats } from '#deploy/world/after-heartbeats.ts';
+import { afterHeartbeats } from '#deploy/world/cluster-model.ts';
+import { FULL_DEPLOY, type RunRequest } from '#deploy/world/cluster-view.ts';
 import { operationOutcomes } from '#deploy/world/operation.ts';
-import { FULL_DEPLOY, type RunRequest } from '#deploy/world/situation.ts';
 import { unknown, type World } from '#deploy/world/world.ts';
 import { becomes, cluster, deployed, emptyWorld, stopped } from '../plan/worlds.ts';
 

@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { withDeclaredAddresses, withRegisteredAddress } from '#deploy/world/registered.ts';
-import type { World } from '#deploy/world/world.ts';
-import { known } from '#deploy/world/world.ts';
+import { withDeclaredAddresses, withRegisteredAddress } from '#deploy/world/host-names.ts';
+import { known, type World } from '#deploy/world/world.ts';
 import { cluster, deployed, everything, rowsOf, withRows } from '../plan/worlds.ts';
 
 const desired = cluster([{}, {}, {}]);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/plan/plan.ts';
-import { nodeStatementText } from '#deploy/starrocks/statements.ts';
+import { nodeStatementText } from '#deploy/starrocks/node-statements.ts';
 import type { Intent } from '#deploy/verbs.ts';
 import type { ClusterRows, World } from '#deploy/world/world.ts';
 import { cluster, deployed, everything, stopped, withRows } from '../plan/worlds.ts';

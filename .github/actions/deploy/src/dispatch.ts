@@ -1,14 +1,13 @@
 import { backUp } from './backup/back-up.ts';
-import { proveNewestBackup } from './backup/prove-newest.ts';
+import { proveNewestBackup } from './backup/prove-backup.ts';
 import { type RestoreRequest, restore } from './backup/restore.ts';
 import type { Env } from './github/client.ts';
 import type { RunReport } from './report/run-report.ts';
-import { changePassword } from './run/change-password.ts';
+import { changePassword, type NewPassword } from './run/change-password.ts';
 import type { OnProgress } from './run/contract.ts';
-import type { NewPassword } from './run/new-password.ts';
+import { prepareRun, type RunInput } from './run/prepare-run.ts';
 import { executeRun } from './run/run.ts';
 import type { RunOptions } from './run/run-state.ts';
-import { prepareRun, type RunInput } from './run/start.ts';
 
 /** The input of a run, with the parts that only one verb reads. */
 export interface VerbInput extends RunInput {

@@ -6,8 +6,8 @@ import { describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import { renderAlertRules } from '#compiler/monitoring/alerts.ts';
 import { renderBackupTimeRules } from '#compiler/monitoring/backup-times.ts';
-import { overviewDashboard } from '#compiler/monitoring/overview.ts';
-import { prometheusConfig } from '#compiler/monitoring/prometheus-config.ts';
+import { overviewDashboard } from '#compiler/monitoring/overview-dashboard.ts';
+import { prometheusConfig } from '#compiler/monitoring/prometheus.ts';
 import { cluster } from './sample.ts';
 import { scratch } from './scratch.ts';
 

@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
-import { readPreviousClusterJson } from '#compiler/contract/read-previous.ts';
+import { readClusterJson, readPreviousClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import { emitCluster } from '#compiler/emit/emit.ts';
 import { cluster, randomCluster } from './sample.ts';
 

@@ -3,11 +3,11 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import { USER_LINES_HEADING } from '#compiler/emit/conf.ts';
+import { LINES_ADDED_AFTER_020 } from '#compiler/emit/digests-of-0.2.0.ts';
 import { emitCluster } from '#compiler/emit/emit.ts';
 import { identityEnvKeys } from '#compiler/emit/env-files.ts';
-import { LINES_ADDED_AFTER_020 } from '#compiler/emit/forms-of-0.2.0.ts';
+import { RenderCache } from '#compiler/emit/render-cache.ts';
 import { serviceDigest } from '#compiler/emit/service-digest.ts';
-import { RenderCache } from '#compiler/emit/shared.ts';
 import type { Cluster } from '#compiler/model/cluster.ts';
 import { be, cluster, digestsOf, fe, host, randomCluster, resources, ulimits, withHost } from './sample.ts';
 

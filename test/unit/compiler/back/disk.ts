@@ -14,7 +14,7 @@ export interface Outcome {
 
 const PROGRAM = `
   import { Command } from 'commander';
-  import { tolerateClosedPipe } from '#compiler/command/closed-pipe.ts';
+  import { tolerateClosedPipe } from '#compiler/command/command-io.ts';
   import { addCommand } from '#deploy/cli/command.ts';
   import { COMPILE_COMMAND } from '#deploy/cli/commands/compile.ts';
   import { FORMAT_COMMAND } from '#deploy/cli/commands/format.ts';

@@ -6,7 +6,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { emitCluster } from '#compiler/emit/emit.ts';
 import type { EmittedFile } from '#compiler/emit/host-folder.ts';
 import { compareWithCompiled, type FoundFile, filesOfLastCompile } from '#compiler/stale/difference.ts';
-import { gitPatch } from '#compiler/stale/git-patch.ts';
+import { gitPatch } from '#compiler/stale/render.ts';
 import { be, cluster, host } from './sample.ts';
 
 const folders: string[] = [];

@@ -3,9 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
-import { alertRules } from '#compiler/monitoring/alert-rules.ts';
-import { standaloneMonitoringFiles } from '#compiler/monitoring/monitoring.ts';
-import { MONITORING_PATHS } from '#compiler/monitoring/paths.ts';
+import { alertRules } from '#compiler/monitoring/alerts.ts';
+import { MONITORING_PATHS, standaloneMonitoringFiles } from '#compiler/monitoring/standalone-files.ts';
 import { cluster } from './sample.ts';
 import { scratch } from './scratch.ts';
 

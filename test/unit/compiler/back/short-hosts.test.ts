@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import { compile } from '#compiler/compile.ts';
 import { withoutEmptyValues } from '#compiler/import/mapping.ts';
-import { factorOutDefaults } from '#compiler/import/short-hosts.ts';
+import { factorOutDefaults } from '#compiler/import/write.ts';
 
 /** Mostly the first value, so that machines often share it. */
 const mostly = (usual: unknown, other: unknown) => fc.constantFrom(usual, usual, usual, usual, other, undefined);

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { digestMatchesTexts } from '#compiler/emit/kept-digests.ts';
-import { RenderCache } from '#compiler/emit/shared.ts';
-import { serviceTextsInFolder } from '#compiler/emit/texts-in-folder.ts';
-import { nodeServicesOf } from '#deploy/world/place.ts';
+import { RenderCache } from '#compiler/emit/render-cache.ts';
+import { serviceTextsInFolder } from '#compiler/emit/service-digest.ts';
+import { nodeServicesOf } from '#deploy/world/placement.ts';
 import { side } from '../../review/sides.ts';
 
 const yaml = `cluster: analytics

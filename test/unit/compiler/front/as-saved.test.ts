@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { summarizeNormalized } from '#compiler/forms/describe-changes.ts';
 import { formatUnchecked } from '#compiler/forms/format.ts';
-import { summarizeNormalized } from '#compiler/forms/told.ts';
 import { describeCharacter } from '#compiler/source/character-name.ts';
 import { diagnose, three, withLine } from './diagnose.ts';
 import { read } from './reading.ts';

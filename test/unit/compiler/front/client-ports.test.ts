@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
-import { allocatePorts } from '#compiler/ports/allocate.ts';
-import { isEphemeralPort } from '#compiler/ports/client-ports.ts';
-import { readPreviousPorts } from '#compiler/ports/previous.ts';
+import { allocatePorts, readPreviousPorts } from '#compiler/ports/allocate.ts';
+import { isEphemeralPort } from '#compiler/ports/names.ts';
 import { diagnose, saidOf, withHost, withLine } from './diagnose.ts';
 import { expectDiagnostics } from './expect-diagnostics.ts';
 

@@ -1,10 +1,17 @@
 import { describe, expect, it } from 'vitest';
-import { describeEditEffect, type EditClass, readEditEffect } from '#compiler/schema/edit-class.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
-import { resolveSchemaRef, type SchemaKey, type SchemaNode, schemaKeys } from '#compiler/schema/keys.ts';
+import {
+  describeEditEffect,
+  type EditClass,
+  readEditEffect,
+  resolveSchemaRef,
+  type SchemaKey,
+  type SchemaNode,
+  schemaKeys,
+} from '#compiler/schema/keys.ts';
 import { simulateRun } from '#deploy/plan/plan.ts';
-import { assumedWorld } from '#deploy/review/world-of.ts';
-import { FULL_DEPLOY } from '#deploy/world/situation.ts';
+import { assumedWorld } from '#deploy/review/assumed-world.ts';
+import { FULL_DEPLOY } from '#deploy/world/cluster-view.ts';
 import { known, type World } from '#deploy/world/world.ts';
 import { changeOf, type Edited, edit, editsOf, holdsOnly, named, PLAIN, TRIED } from './edits.ts';
 

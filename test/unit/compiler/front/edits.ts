@@ -1,9 +1,8 @@
 /** Edits of every key of cluster.yaml, and what the compiler makes of them. `npm run docs` tries them too. */
 import { compile } from '#compiler/compile.ts';
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
-import type { EditClass, EditEffect } from '#compiler/schema/edit-class.ts';
-import { type SchemaKey, schemaKeys } from '#compiler/schema/keys.ts';
-import { isProxy } from '#deploy/world/place.ts';
+import { type EditClass, type EditEffect, type SchemaKey, schemaKeys } from '#compiler/schema/keys.ts';
+import { isProxy } from '#deploy/world/placement.ts';
 import { nodeKey } from '#deploy/world/world.ts';
 
 /** A mapping that only holds other keys: its own edit is the edits of those. */

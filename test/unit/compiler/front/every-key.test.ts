@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { renderForTerminal } from '#compiler/diagnostics/terminal.ts';
+import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { schemaKeys } from '#compiler/schema/keys.ts';
 import { everyKey, shared } from './every-key.ts';
 import { read } from './reading.ts';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { summarizeNormalized } from '#compiler/forms/describe-changes.ts';
 import { formatUnchecked } from '#compiler/forms/format.ts';
-import { summarizeNormalized } from '#compiler/forms/told.ts';
 import { withLine } from './diagnose.ts';
 import { meanings, places } from './meanings.ts';
 import { meaningOf } from './reading.ts';

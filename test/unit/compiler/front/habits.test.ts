@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { renderForTerminal } from '#compiler/diagnostics/terminal.ts';
+import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { diagnose, three, withHost, withHosts, withLine, withVersion } from './diagnose.ts';
 import { clusterOf, read } from './reading.ts';
 

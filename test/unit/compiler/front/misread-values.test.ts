@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { renderForTerminal } from '#compiler/diagnostics/terminal.ts';
+import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { diagnose, saidOf, withHost, withLine, withVersion } from './diagnose.ts';
 import { read } from './reading.ts';
 

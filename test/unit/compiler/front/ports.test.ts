@@ -1,8 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type AllocatedPorts, allocatePorts, type PortRequest } from '#compiler/ports/allocate.ts';
+import { type AllocatedPorts, allocatePorts, type PortRequest, readPreviousPorts } from '#compiler/ports/allocate.ts';
 import { bePortNames, fePortNames } from '#compiler/ports/names.ts';
-import { readPreviousPorts } from '#compiler/ports/previous.ts';
 import { diagnose, three, withHosts } from './diagnose.ts';
 import { expectDiagnostics } from './expect-diagnostics.ts';
 import { read } from './reading.ts';

@@ -1,9 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { renderAsAnnotations } from '#compiler/diagnostics/annotation.ts';
 import type { Diagnostic } from '#compiler/diagnostics/diagnostic.ts';
-import { renderAsJson } from '#compiler/diagnostics/json.ts';
 import { nearestMatch } from '#compiler/diagnostics/nearest.ts';
-import { renderForTerminal } from '#compiler/diagnostics/terminal.ts';
+import { renderAsAnnotations, renderAsJson, renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { three, withHosts, withLine, withVersion } from './diagnose.ts';
 import { read } from './reading.ts';
 

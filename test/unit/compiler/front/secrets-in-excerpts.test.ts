@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { renderForTerminal } from '#compiler/diagnostics/terminal.ts';
-import { summarizeNormalized } from '#compiler/forms/told.ts';
+import { renderForTerminal } from '#compiler/diagnostics/render.ts';
+import { summarizeNormalized } from '#compiler/forms/describe-changes.ts';
 import { three } from './diagnose.ts';
 import { read } from './reading.ts';
 

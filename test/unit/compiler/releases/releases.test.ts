@@ -1,7 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { downgradeWarning, patchAdvice } from '#compiler/releases/advice.ts';
-import { compareReleases, isAtLeast, releaseOfImage, releaseWithoutBuild, seriesOf } from '#compiler/releases/order.ts';
-import { requiredDetour } from '#compiler/releases/path.ts';
+import {
+  compareReleases,
+  isAtLeast,
+  releaseOfImage,
+  releaseWithoutBuild,
+  seriesOf,
+} from '#compiler/releases/compare.ts';
 import {
   DOWNGRADE_FLOORS,
   OLDEST_TESTED_SERIES,
@@ -10,6 +14,7 @@ import {
   UNUSABLE_RELEASES,
   UPGRADE_PREREQUISITES,
 } from '#compiler/releases/release-table.ts';
+import { downgradeWarning, patchAdvice, requiredDetour } from '#compiler/releases/upgrade-path.ts';
 
 describe('the table of releases', () => {
   const names = RELEASE_SERIES.map(series => series.name);

@@ -1,24 +1,24 @@
 import { runVerb } from '../dispatch.ts';
 import { DeployError } from '../error.ts';
+import { createGitHubClient, type Env, gitHubApiUrl } from '../github/client.ts';
 import { NoReleaseError } from '../github/release-assets.ts';
-import { runAnnotations } from '../report/annotations.ts';
-import { driftRows } from '../report/drift-issue.ts';
+import { syncIssue } from '../github/sync-issue.ts';
+import { driftIssue, driftIssueMarker, driftRows } from '../report/drift-issue.ts';
 import { interruptionText } from '../report/interruption-text.ts';
-import { escapeWorkflowCommands } from '../report/log-text.ts';
-import { problemText } from '../report/problem-text.ts';
+import { jobSummary } from '../report/job-summary.ts';
+import { problemText } from '../report/note-log.ts';
 import { plainProgress } from '../report/progress.ts';
+import { runLog } from '../report/run-log.ts';
 import type { RunReport } from '../report/run-report.ts';
-import { jobSummary } from '../report/summary.ts';
-import { runLog } from '../report/terminal.ts';
 import { failsWorkflowJob, hasChanges, runVerdict } from '../report/verdict.ts';
-import { readDesiredState } from '../repository/desired.ts';
+import { escapeWorkflowCommands, runAnnotations } from '../report/workflow-log.ts';
+import { readDesiredState } from '../repository/desired-state.ts';
 import { clusterListText, repositoryClusters } from '../repository/repository-clusters.ts';
-import { encodeApproval } from '../run/approval-text.ts';
+import { encodeApproval } from '../run/approval.ts';
 import { destroyCommands } from '../run/destroy-commands.ts';
-import { trackProgress } from '../run/telling.ts';
+import { trackProgress } from '../run/track-progress.ts';
 import { VERB_NAMES, VERBS, type Verb } from '../verbs.ts';
 import { runCheckMode } from './check.ts';
-import { publishDriftIssue } from './drift.ts';
 import { clusterOfStep, hostsInput, knownHostsInput, verbInputFromStep } from './inputs.ts';
 import {
   annotateJob,
@@ -145,4 +145,23 @@ async function runUpdate(): Promise<void> {
 async function printDestroyCommands(): Promise<void> {
   const { cluster } = await readDesiredState(clusterOfStep().generated);
   printToJobLog(destroyCommands(cluster, hostsInput()));
+}
+
+/** Opens, updates or closes the drift issue. @returns one sentence about it @throws DeployError E_GITHUB… */
+export async function publishDriftIssue(report: RunReport, token: string, env: Env): Promise<string> {
+  const repository = env['GITHUB_REPOSITORY'];
+  if (repository === undefined) return 'No issue was updated, because this is not a workflow run.';
+  if (report.outcome === 'locked') return 'The issue was not updated, because another run is changing the cluster.';
+  // A check that failed says nothing about differences, so leave the issue as it is.
+  if (report.outcome === 'failed') return 'The issue was not updated, because the cluster could not be checked.';
+  const github = createGitHubClient({ token, repository, api: gitHubApiUrl(env) });
+  const now = new Date().toISOString();
+  const farewell = `Nothing differs now${report.run === null ? '' : ` (${report.run})`}.`;
+  const done = await syncIssue(
+    github,
+    driftIssueMarker(report.cluster),
+    before => driftIssue(report, before, now),
+    farewell,
+  );
+  return `The drift issue: ${done}.`;
 }

@@ -1,4 +1,4 @@
-import { checkAnnotations, checkSummary } from '../report/check-text.ts';
+import { checkAnnotations, checkSummary } from '../report/check-summary.ts';
 import { checkGenerated, type GeneratedCheck } from '../repository/check-generated.ts';
 import { allClustersOfStep, type ClusterFiles, clustersOrChosenOne } from './inputs.ts';
 import { annotateJob, appendJobSummary, failJob, setOutputs } from './job.ts';

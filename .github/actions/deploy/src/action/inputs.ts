@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { type ClusterLocation, clusterLocation, findClusters } from '#compiler/command/find-clusters.ts';
 import type { VerbInput } from '../dispatch.ts';
-import { splitList } from '../listed-in.ts';
 import { KNOWN_HOSTS_FILE } from '../repository/known-hosts-file.ts';
 import { clusterNamed, repositoryClusters } from '../repository/repository-clusters.ts';
+import { splitList } from '../split-list.ts';
 import type { Verb } from '../verbs.ts';
 import { booleanInput, invalidInputError, secretInput, stepInput, wholeNumberInput } from './job.ts';
 

@@ -1,8 +1,7 @@
 import * as core from '@actions/core';
 import { DeployError } from '../error.ts';
-import type { Annotation } from '../report/annotations.ts';
-import { escapeWorkflowCommands } from '../report/log-text.ts';
-import { problemText } from '../report/problem-text.ts';
+import { problemText } from '../report/note-log.ts';
+import { type Annotation, escapeWorkflowCommands } from '../report/workflow-log.ts';
 
 /** Returns an input of the workflow's step; '' if it has none. */
 export const stepInput = (name: string): string => core.getInput(name);

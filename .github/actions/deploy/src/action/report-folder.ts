@@ -1,9 +1,8 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { reportJson } from '../report/json.ts';
-import type { RunReport } from '../report/run-report.ts';
-import { jobSummary } from '../report/summary.ts';
+import { jobSummary } from '../report/job-summary.ts';
+import { type RunReport, reportJson } from '../report/run-report.ts';
 
 /** The folder whose files become the artifact of a run. */
 export class ReportFolder {

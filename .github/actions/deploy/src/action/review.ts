@@ -1,6 +1,24 @@
+import { readFile } from 'node:fs/promises';
+import { type ClusterLocation, declaredClusterName } from '#compiler/command/find-clusters.ts';
 import { sha256 } from '#compiler/emit/sha256.ts';
-import { DeployError } from '../error.ts';
-import { problemText } from '../report/problem-text.ts';
+import { decodeText } from '#compiler/source/decode.ts';
+import { untrustedHostNames } from '../diagnose/host-keys.ts';
+import { DeployError, type Problem } from '../error.ts';
+import { createGitHubClient, type Env, type GitHub, gitHubApiUrl } from '../github/client.ts';
+import { type CommentUpsertResult, throwOldPlanError, updateComment, upsertComment } from '../github/upsert-comment.ts';
+import { JOB_SUMMARY_LIMIT } from '../report/markdown.ts';
+import { problemText } from '../report/note-log.ts';
+import { failedPlanComment, planComment, planCommentMarker, removedClusterComment } from '../report/plan-comment.ts';
+import { checkGenerated, readGeneratedTree } from '../repository/check-generated.ts';
+import {
+  clustersOfCommit,
+  fileTexts,
+  readTreeAtCommit,
+  reviewAgainstCommit,
+  trialMergeBase,
+} from '../repository/compare-commits.ts';
+import { visibleText } from '../safe-text/visible.ts';
+import { parseKnownHosts } from '../ssh/known-hosts.ts';
 import { allClustersOfStep, type ClusterFiles, clustersOrChosenOne, knownHostsInput } from './inputs.ts';
 import {
   annotateJob,
@@ -13,14 +31,6 @@ import {
   warnInJob,
 } from './job.ts';
 import { ReportFolder } from './report-folder.ts';
-import {
-  type ClusterReview,
-  commentOnFailedReview,
-  commentsOnRemovedClusters,
-  publishReviewComment,
-  type ReviewComment,
-  reviewPullRequest,
-} from './review-pull-request.ts';
 
 /** Shows what a pull request would do, without a login to any machine. */
 export async function runReviewMode(): Promise<void> {
@@ -97,4 +107,224 @@ async function commentOn(text: ReviewComment, token: string | null): Promise<voi
     if (!(error instanceof DeployError) || error.problem.code !== 'E_OLD_PLAN') return warnInJob(error);
     failJob(problemText(error.problem));
   }
+}
+
+export interface ReviewInput {
+  readonly clusterFile: string;
+  readonly generated: string;
+  /** The file of trusted host keys, relative to the clone. */
+  readonly knownHosts: string;
+  /** 40 hex digits, or '' for the base of the pull request. */
+  readonly base: string;
+  /** How many clusters share the job summary; 1 if not given. */
+  readonly clusters?: number;
+}
+
+/** The text for a pull request. */
+interface ReviewComment {
+  readonly marker: string;
+  /** Short enough for a comment on GitHub. */
+  readonly comment: string;
+  /** Number of the pull request, or null. */
+  readonly pull: number | null;
+  /** The commit that the text is about, or ''. */
+  readonly commit: string;
+  /** False if the text only replaces an earlier one, because it says that nothing changes. */
+  readonly isNews: boolean;
+}
+
+interface ClusterReview extends ReviewComment {
+  readonly headline: string;
+  /** The text for the job summary, cut only at GitHub's limit. */
+  readonly whole: string;
+  readonly changes: boolean;
+  readonly digest: string;
+  readonly problems: readonly Problem[];
+}
+
+/**
+ * Plans from generated/ of the base commit to generated/ of this checkout.
+ * @throws DeployError E_BASE, E_GENERATED_BROKEN
+ */
+export async function reviewPullRequest(input: ReviewInput, env: Env): Promise<ClusterReview> {
+  const event = await eventOf(env);
+  const base = await baseOf(input, event);
+  const { found, head, before, keys } = await reviewAgainstCommit(base, input);
+  const warned = [
+    ...(await warnings(input)),
+    ...withoutKey(
+      untrustedHostNames(head, parseKnownHosts(keys.after)),
+      before === null ? [] : untrustedHostNames(before, parseKnownHosts(keys.before)),
+      input.knownHosts,
+    ),
+  ];
+  const context = { commit: event.head || (env['GITHUB_SHA'] ?? ''), base, warnings: warned };
+  return {
+    headline: found.headline,
+    whole: planComment(found, context, Math.floor(JOB_SUMMARY_LIMIT / (input.clusters ?? 1))),
+    changes: !found.nothing,
+    digest: found.digest,
+    problems: found.problems,
+    marker: planCommentMarker(found.cluster),
+    comment: planComment(found, context),
+    pull: event.pull,
+    commit: event.head,
+    isNews: !found.nothing || warned.length > 0,
+  };
+}
+
+/**
+ * Returns a text for each cluster that a pull request takes out of the repository, because no plan covers it.
+ * @param all the clusters in this checkout
+ */
+export async function commentsOnRemovedClusters(
+  all: readonly Pick<ClusterLocation, 'declares' | 'file'>[],
+  base: string,
+  env: Env,
+): Promise<ReviewComment[]> {
+  const event = await eventOf(env);
+  const { pull, head: commit } = event;
+  const before = await clustersOfCommit(process.cwd(), await baseOf({ base }, event));
+  return (
+    before
+      // A cluster file that still exists may declare a new name, or none while it has errors.
+      .filter(({ name, file }) => all.every(one => one.declares !== name && one.file !== file))
+      .map(({ name, file }) => ({
+        marker: planCommentMarker(name),
+        comment: removedClusterComment(name, file, commit),
+        pull,
+        commit,
+        isNews: true,
+      }))
+  );
+}
+
+/**
+ * Returns the text that replaces the plan if none could be made; null if neither commit names a cluster.
+ * @param problem the error that `reviewPullRequest` threw
+ */
+export async function commentOnFailedReview(
+  problem: Problem,
+  input: ReviewInput,
+  env: Env,
+): Promise<ReviewComment | null> {
+  const event = await eventOf(env);
+  const { pull, head: commit } = event;
+  const files = [
+    await readTreeAtCommit(process.cwd(), await baseOf(input, event), input.generated).catch(
+      () => new Map<string, string>(),
+    ),
+    await readGeneratedTree(input.generated).then(fileTexts, () => new Map<string, string>()),
+  ];
+  const declared = await readFile(input.clusterFile, 'utf8').catch(() => '');
+  const [cluster] = [...files.map(one => one.get('cluster.json') ?? ''), declared].flatMap(
+    text => declaredClusterName(text) ?? [],
+  );
+  if (cluster === undefined) return null;
+  const comment = failedPlanComment(cluster, problem, commit);
+  return { marker: planCommentMarker(cluster), comment, pull, commit, isNews: true };
+}
+
+/**
+ * Warns of machines whose host key is unknown, because a deploy cannot log in there.
+ * @param before machines without a key at the base commit: if there are any, the keys are kept somewhere else
+ */
+const withoutKey = (now: readonly string[], before: readonly string[], knownHosts: string): string[] =>
+  now.length === 0 || before.length > 0
+    ? []
+    : [
+        `No host key of ${now.join(', ')} is known here, so a deploy cannot log in there: run npm run trust and commit ${knownHosts}.`,
+      ];
+
+async function warnings({ clusterFile, generated }: ReviewInput): Promise<string[]> {
+  const { diagnostics, differences } = await checkGenerated(clusterFile, generated);
+  const errors = diagnostics.filter(({ severity }) => severity === 'error');
+  if (errors.length > 0) {
+    return [
+      `${clusterFile} does not compile (${errors.length} errors). This is the plan of the committed ${generated}/.`,
+    ];
+  }
+  if (differences.length === 0) return [];
+  return [
+    `${generated}/ is not up to date with ${clusterFile}: run npm run compile and commit it. This is the plan of the committed ${generated}/.`,
+  ];
+}
+
+const RESULT_SENTENCES: Record<CommentUpsertResult | 'left out', string> = {
+  'left out': 'There is no comment, because nothing changes.',
+  created: 'The comment was written.',
+  updated: 'The comment was updated.',
+  unchanged: 'The comment is already up to date.',
+};
+
+/**
+ * Writes the comment on the pull request, or updates it.
+ * @returns one sentence about the result
+ * @throws DeployError E_OLD_PLAN if an earlier plan may stay there, E_GITHUB… if there is none
+ */
+export async function publishReviewComment(
+  { comment: body, marker, pull, commit, isNews }: ReviewComment,
+  token: string | null,
+  env: Env,
+): Promise<string> {
+  const repository = env['GITHUB_REPOSITORY'];
+  if (pull === null || token === null || repository === undefined) return 'There is no pull request to comment on.';
+  const github = createGitHubClient({ token, repository, api: gitHubApiUrl(env) });
+  // An older run that ends later must not replace the plan of a newer commit.
+  const newest = await headOf(github, pull);
+  if (newest !== null && newest !== commit)
+    return 'The comment was not updated, because the pull request has a newer commit.';
+  if (isNews) return RESULT_SENTENCES[await upsertComment(github, pull, marker, body)];
+  return RESULT_SENTENCES[(await updateComment(github, pull, marker, body)) ?? 'left out'];
+}
+
+/** Returns the newest commit of a pull request; null if the token may not ask. */
+const headOf = (github: GitHub, pull: number): Promise<string | null> =>
+  github.get<{ readonly head?: { readonly sha?: string } }>(`pulls/${pull}`).then(
+    ({ head }) => head?.sha ?? null,
+    error => {
+      if (error instanceof DeployError && error.problem.code === 'E_GITHUB_FORBIDDEN') return null;
+      return throwOldPlanError(error);
+    },
+  );
+
+interface Event {
+  /** Number of the pull request, or null. */
+  readonly pull: number | null;
+  /** Commits, '' when the event names none. */
+  readonly head: string;
+  readonly base: string;
+}
+
+/**
+ * Prefers the main that GitHub's trial merge used, which is the newest. The event has main as it was when the pull
+ * request last changed.
+ */
+const baseOf = async (input: Pick<ReviewInput, 'base'>, { head, base }: Event): Promise<string> =>
+  input.base || (await trialMergeBase(process.cwd(), head)) || base;
+
+/** @throws DeployError E_INPUT */
+function parsedEvent(saved: string | Uint8Array, file: string) {
+  try {
+    return JSON.parse(decodeText(saved));
+  } catch {
+    throw new DeployError({
+      code: 'E_INPUT',
+      message: `${visibleText(file)}, which GITHUB_EVENT_PATH names, holds no JSON.`,
+      hint: 'GitHub writes this file. Leave the variable out where no event of GitHub started the run.',
+    });
+  }
+}
+
+/** Reads the event of a pull request, or of a merge queue's trial, which has no number. */
+async function eventOf(env: Env): Promise<Event> {
+  const file = env['GITHUB_EVENT_PATH'];
+  const event = file === undefined ? {} : parsedEvent(await readFile(file).catch(() => '{}'), file);
+  const number = event?.pull_request?.number;
+  const text = (value: unknown): string => (typeof value === 'string' ? value : '');
+  return {
+    pull: Number.isInteger(number) ? number : null,
+    head: text(event?.pull_request?.head?.sha ?? event?.merge_group?.head_sha),
+    base: text(event?.pull_request?.base?.sha ?? event?.merge_group?.base_sha),
+  };
 }

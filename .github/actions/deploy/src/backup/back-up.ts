@@ -1,30 +1,50 @@
-import { backupPeriodSeconds } from '#compiler/contract/backup-period.ts';
-import { abbreviateList, plural } from '#compiler/diagnostics/counted.ts';
+import { backupPeriodSeconds } from '#compiler/contract/cluster-json.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
 import { DeployError, makeProblem, type Problem } from '../error.ts';
 import type { RunReport } from '../report/run-report.ts';
+import type { prepareRun } from '../run/prepare-run.ts';
 import type { RunOptions } from '../run/run-state.ts';
-import type { prepareRun } from '../run/start.ts';
-import { notCopiedError, notCopiedHint, readDataTableNames } from '../starrocks/backup/begin-snapshot.ts';
-import { coversDatabases } from '../starrocks/backup/chosen-databases.ts';
 import { BackupCopier } from '../starrocks/backup/copier.ts';
 import { BACKUP_INTERRUPTED, type FinishedCopy } from '../starrocks/backup/copy-database.ts';
 import {
+  type ClusterDefinitions,
+  readDefinitions,
+  unreadDefinitionText,
+} from '../starrocks/backup/definitions/definitions.ts';
+import {
+  BACKUP_OBJECTS,
   type Backup,
   type BackupManifest,
   backupStartTime,
+  coversDatabases,
+  type DatabaseChoice,
   goodBackups,
   type MissingData,
 } from '../starrocks/backup/manifest.ts';
-import { BackupProgressRecord, deleteProgressRecord, type UnfinishedBackup } from '../starrocks/backup/unfinished.ts';
-import { type BackupScope, readBackupScope } from './backup-task.ts';
+import { isProofDatabase } from '../starrocks/backup/proof-database.ts';
+import { findSnapshotInfoFile } from '../starrocks/backup/snapshot-info.ts';
+import {
+  type Database,
+  lastBackupJob,
+  notCopiedError,
+  notCopiedHint,
+  readDataTableNames,
+} from '../starrocks/backup/snapshot-job.ts';
+import {
+  BackupProgressRecord,
+  deleteProgressRecord,
+  isTooOldToResume,
+  type UnfinishedBackup,
+  unfinishedBackups,
+} from '../starrocks/backup/unfinished-backup.ts';
+import { SHOW_PROC_DBS, STATISTICS_DATABASE } from '../starrocks/replicas.ts';
+import { isJobRunning } from '../starrocks/running-jobs.ts';
 import { BucketRun, type BucketRunOverrides, prepareWholeClusterRun, utcMinuteText } from './bucket-run.ts';
-import { findInterruptedBackup, unreadDefinitionNotes, withDroppedDatabases } from './interrupted-backup.ts';
-import { checkAndPruneBackups } from './look-after-backups.ts';
-import { beginMetadataBackup } from './metadata.ts';
+import { snapshotCluster } from './cluster-snapshot.ts';
+import { beginMetadataBackup } from './fe-metadata.ts';
 import { finalizeBackup, unusedBackupName } from './new-backup.ts';
-import { dropLeftoverProofs, proveBackup } from './prove.ts';
-import { saveDefinitions } from './save-definitions.ts';
-import { snapshotCluster } from './snapshot-cluster.ts';
+import { dropLeftoverProofs, proveBackup } from './prove-backup.ts';
+import { checkAndPruneBackups } from './retention.ts';
 
 /**
  * Copies the databases into the bucket that cluster.yaml names, along with the FE metadata and the definitions that
@@ -262,3 +282,99 @@ const missingTableProblem = ({ what, why }: MissingData): Problem =>
     message: `The table ${what} is not in the backup: ${why}.`,
     hint: notCopiedHint(why),
   });
+
+/** The databases that a run copies. */
+interface BackupScope {
+  readonly chosen: DatabaseChoice;
+  /** The chosen databases that have tables with data. */
+  readonly databases: readonly Database[];
+  /** Databases that have data but were not chosen. */
+  readonly others: readonly string[];
+  /** Databases that cluster.yaml names but the cluster does not have. */
+  readonly absent: readonly string[];
+}
+
+/** @throws DeployError E_BACKUP if a person has named a database for this run that the cluster does not have */
+async function readBackupScope({ options, connected: { sql } }: BucketRun): Promise<BackupScope> {
+  const chosen = options.databases ?? options.desired.cluster.backup?.databases;
+  const all = (await sql.query(SHOW_PROC_DBS))
+    .map(({ DbId: id = '', DbName: name = '' }) => ({ name, id }))
+    .filter(({ name }) => name !== STATISTICS_DATABASE && !isProofDatabase(name));
+  const withData: Database[] = [];
+  for (const database of all) if ((await readDataTableNames(sql, database)).length > 0) withData.push(database);
+  const names = withData.map(({ name }) => name);
+  const absent = (chosen ?? []).filter(name => !all.some(one => one.name === name));
+  if (options.databases !== undefined && absent.length > 0) {
+    throw new DeployError({
+      code: 'E_BACKUP',
+      message: `The cluster has no database ${abbreviateList(absent, 3)}.`,
+      hint: names.length === 0 ? 'It has none with a table.' : `These have tables: ${abbreviateList(names, 8)}.`,
+    });
+  }
+  const isChosen = (name: string): boolean => chosen?.includes(name) ?? true;
+  return {
+    chosen,
+    absent,
+    databases: withData.filter(({ name }) => isChosen(name)),
+    others: names.filter(name => !isChosen(name)),
+  };
+}
+
+/**
+ * Returns an interrupted backup of the same databases that this run can resume. Deletes the progress records of backups
+ * that no run can complete.
+ */
+async function findInterruptedBackup(run: BucketRun, task: BackupScope): Promise<UnfinishedBackup | null> {
+  const { bucket } = run.connected;
+  for (const one of await unfinishedBackups(bucket)) {
+    const isSame =
+      one.cluster_id === run.clusterId &&
+      coversDatabases(one.chosen, task.chosen) &&
+      coversDatabases(task.chosen, one.chosen);
+    // A record without a snapshot may belong to a run that is just starting.
+    const isCandidate = isSame && Object.keys(one.snapshots).length > 0;
+    const isOver =
+      isTooOldToResume(one, run.started) || (await bucket.find(`${one.name}/${BACKUP_OBJECTS.manifest}`)) !== null;
+    if (isCandidate && !isOver && (await hasSnapshot(run, one))) return one;
+    if (isCandidate || isOver) await deleteProgressRecord(bucket, one);
+  }
+  return null;
+}
+
+/** Adds the databases that were dropped or emptied since the backup began: its snapshots may hold their last rows. */
+function withDroppedDatabases(task: BackupScope, { snapshots }: UnfinishedBackup): BackupScope {
+  const begun = Object.entries(snapshots).map(([name, { id }]) => ({ name, id }));
+  const dropped = begun.filter(({ name }) => !task.databases.some(one => one.name === name));
+  const absent = task.absent.filter(name => !Object.hasOwn(snapshots, name));
+  return { ...task, databases: [...task.databases, ...dropped], absent };
+}
+
+/** Whether StarRocks is working on a snapshot of this backup, or has finished one. */
+async function hasSnapshot({ connected: { sql, bucket } }: BucketRun, backup: UnfinishedBackup): Promise<boolean> {
+  for (const [name, { snapshot }] of Object.entries(backup.snapshots)) {
+    const row = await lastBackupJob(sql, { name });
+    if (row?.['SnapshotName'] === snapshot && isJobRunning(row)) return true;
+    if ((await findSnapshotInfoFile(bucket, snapshot)) !== null) return true;
+  }
+  return false;
+}
+
+/** Returns a sentence for each definition that the interrupted run could not read; its report may have gone unseen. */
+async function unreadDefinitionNotes(
+  { connected: { bucket } }: BucketRun,
+  { name }: UnfinishedBackup,
+): Promise<string[]> {
+  const { untold }: ClusterDefinitions = JSON.parse(await bucket.read(`${name}/${BACKUP_OBJECTS.catalog}`));
+  return untold.map(unreadDefinitionText);
+}
+
+/**
+ * Saves the definitions that StarRocks' snapshots omit. Nothing else may use the SQL session meanwhile.
+ * @param name the backup's name
+ */
+async function saveDefinitions(run: BucketRun, name: string): Promise<void> {
+  run.doing('reading users, grants and views');
+  const definitions = await readDefinitions(run.connected.sql);
+  run.undone.push(...definitions.untold.map(unreadDefinitionText));
+  await run.writeJson(`${name}/${BACKUP_OBJECTS.catalog}`, definitions);
+}

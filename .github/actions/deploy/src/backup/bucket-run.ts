@@ -3,23 +3,23 @@ import type { RunReport } from '../report/run-report.ts';
 import { rejectHostSelection } from '../run/chosen-hosts.ts';
 import { initialWorld } from '../run/fleet.ts';
 import { closeMachines, runWithGracePeriod } from '../run/frame.ts';
-import { lockHosts } from '../run/lock.ts';
+import { lockHosts } from '../run/locks.ts';
 import { buildRunReport } from '../run/make-report.ts';
 import { TaskSteps } from '../run/own-steps.ts';
+import { prepareRun } from '../run/prepare-run.ts';
 import { newRunState, type RunOptions } from '../run/run-state.ts';
-import { prepareRun } from '../run/start.ts';
 import { unreachedProblems } from '../run/unreached-problems.ts';
 import { redactData } from '../safe-text/redact.ts';
 import { checkKeysStayOutOfLogs, recreateRepository } from '../starrocks/backup/backup-repository.ts';
 import type { JobPolling } from '../starrocks/backup/copy-database.ts';
 import { type Backup, repositoryName } from '../starrocks/backup/manifest.ts';
+import { type ClusterIdentity, clusterIdentity, markForeignBackups } from '../starrocks/backup/own-backups.ts';
 import type { RestoreContext } from '../starrocks/backup/restore-database.ts';
-import { type ClusterIdentity, clusterIdentity, markForeignBackups } from '../starrocks/backup/whose-backup.ts';
 import { sqlName } from '../starrocks/quoting.ts';
-import { checkStorage } from '../starrocks/try-storage.ts';
+import { checkStorage } from '../starrocks/storage-check.ts';
 import { parseShownBytes } from '../world/gates.ts';
 import { type BackendRow, type ClusterRows, unknown } from '../world/world.ts';
-import { BackupConnections } from './connected.ts';
+import { BackupConnections } from './backup-connections.ts';
 
 /** StarRocks retries failed uploads for a day, and shows the errors only in the job's row. */
 const PACE: JobPolling = { pollMs: 3000, stillMs: 600_000 };

@@ -1,7 +1,6 @@
-import { abbreviateList, plural } from '#compiler/diagnostics/counted.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
 import { DeployError, makeProblem } from '../error.ts';
 import { Semaphore } from '../semaphore.ts';
-import { checkBackupFolder, checkSnapshotFiles } from '../starrocks/backup/check-files.ts';
 import {
   BACKUP_OBJECTS,
   type Backup,
@@ -9,8 +8,9 @@ import {
   type BackupManifest,
   type FileLoss,
 } from '../starrocks/backup/manifest.ts';
+import { checkBackupFolder, checkSnapshotFiles } from '../starrocks/backup/snapshot-files.ts';
+import { publishBackupMetrics } from './backup-metrics.ts';
 import type { BucketRun } from './bucket-run.ts';
-import { publishBackupMetrics } from './tell-prometheus.ts';
 
 /** Snapshots that are listed at the same time. */
 const PARALLEL_LISTINGS = 4;

@@ -8,7 +8,7 @@ import {
   MANIFEST_FORMAT,
 } from '../starrocks/backup/manifest.ts';
 import type { RowCounts } from '../starrocks/backup/row-counts.ts';
-import { recordSnapshotFiles } from '../starrocks/backup/snapshot-layout.ts';
+import { recordSnapshotFiles } from '../starrocks/backup/snapshot-files.ts';
 import type { BucketRun } from './bucket-run.ts';
 import { checkBackupFiles } from './check-backups.ts';
 

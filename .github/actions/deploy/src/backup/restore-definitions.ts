@@ -1,12 +1,12 @@
-import { format1StatementsAbout, sendFormat1Statements } from '../starrocks/backup/definitions/as-text.ts';
-import { applyDefinitions } from '../starrocks/backup/definitions/bring-back.ts';
-import type { ClusterDefinitions } from '../starrocks/backup/definitions/definitions.ts';
+import { applyDefinitions } from '../starrocks/backup/definitions/apply-definitions.ts';
 import {
+  type ClusterDefinitions,
   definitionsOfCluster,
   definitionsOfDatabase,
   definitionsOfTable,
   NO_DEFINITIONS,
-} from '../starrocks/backup/definitions/part.ts';
+} from '../starrocks/backup/definitions/definitions.ts';
+import { format1StatementsAbout, sendFormat1Statements } from '../starrocks/backup/definitions/format-1.ts';
 import type { TableSettings } from '../starrocks/backup/definitions/table-settings.ts';
 import { BACKUP_OBJECTS, type BackupManifest } from '../starrocks/backup/manifest.ts';
 import { readExistingTables } from '../starrocks/backup/restore-database.ts';

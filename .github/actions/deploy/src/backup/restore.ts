@@ -1,31 +1,48 @@
-import { plural } from '#compiler/diagnostics/counted.ts';
+import { plural } from '#compiler/diagnostics/wording.ts';
+import { DeployError } from '../error.ts';
 import type { Env } from '../github/client.ts';
 import type { RunReport } from '../report/run-report.ts';
 import type { OnProgress } from '../run/contract.ts';
+import type { RunInput } from '../run/prepare-run.ts';
 import type { RunOptions } from '../run/run-state.ts';
-import type { RunInput } from '../run/start.ts';
-import { coversDatabases } from '../starrocks/backup/chosen-databases.ts';
-import type { Backup } from '../starrocks/backup/manifest.ts';
-import type { RestoredTables } from '../starrocks/backup/restore-database.ts';
-import { RESTORE_INTERRUPTED } from '../starrocks/backup/restore-job.ts';
+import { refusedChangeText } from '../starrocks/backup/definitions/send-changes.ts';
+import { suspendedExpiryNotes } from '../starrocks/backup/definitions/table-settings.ts';
+import { BACKUP_OBJECTS, type Backup, backupStartTime, coversDatabases } from '../starrocks/backup/manifest.ts';
+import {
+  finishRestore,
+  lostRowProblems,
+  type RestoredTables,
+  readExistingTables,
+  restoreDatabase,
+} from '../starrocks/backup/restore-database.ts';
+import { findEarlierRestore, RESTORE_INTERRUPTED } from '../starrocks/backup/restore-job.ts';
 import {
   parseRestoreScope,
+  planRestore,
+  plansUnderOriginalNames,
   type RestorePlan,
   type RestoreScope,
+  recoverAdvice,
   restoreScopeName,
   restoresAsCopy,
   scopeHasDatabase,
+  swappableTable,
 } from '../starrocks/backup/restore-plan.ts';
+import type { RowCounts } from '../starrocks/backup/row-counts.ts';
+import { publishBackupMetrics } from './backup-metrics.ts';
 import { BucketRun, type BucketRunOverrides, prepareWholeClusterRun, utcMinuteText } from './bucket-run.ts';
-import { checkBeforeRestore } from './check-backups.ts';
-import { chooseBackup } from './chosen-backup.ts';
-import { fetchMetadata } from './metadata.ts';
-import { provesBackup, recordProof } from './proof.ts';
-import { type RestoreSource, restoreData } from './restore-data.ts';
-import { databasesWithoutSnapshot, readSavedDefinitions, restoreDefinitions } from './restore-definitions.ts';
-import { planRestoreSteps, type RestoreStep } from './restore-steps.ts';
-import { swapRestoredTable } from './swap.ts';
-import { publishBackupMetrics } from './tell-prometheus.ts';
+import { checkBeforeRestore, markDamaged, otherBackupHint } from './check-backups.ts';
+import { chooseBackup } from './choose-backup.ts';
+import { fetchMetadata } from './fe-metadata.ts';
+import { provesBackup, recordProof } from './prove-backup.ts';
+import {
+  databasesWithoutSnapshot,
+  readSavedDefinitions,
+  restoreDefinitions,
+  restoredTableSettings,
+  type SavedDefinitions,
+} from './restore-definitions.ts';
+import { swapRestoredTable } from './swap-table.ts';
 
 /** The part of a backup that the user asks to restore. */
 export interface RestoreRequest {
@@ -155,4 +172,158 @@ function missingDataNotes({ name, missing }: Backup, part: RestoreScope): string
   const isWanted = (what: string): boolean => part.kind !== 'table' && scopeHasDatabase(part, what.split('.')[0] ?? '');
   const names = missing.map(one => one.what).filter(isWanted);
   return names.length === 0 ? [] : [`The backup ${name} lacks ${names.join(', ')}. Try an older one with \`--from\`.`];
+}
+
+/** The restore of one database's data. */
+interface RestoreStep {
+  readonly plan: RestorePlan;
+  /** The row counts that the backup recorded for this database. */
+  readonly counts: RowCounts;
+  /** An earlier run has sent its RESTORE. */
+  readonly isBegun: boolean;
+}
+
+/**
+ * Decides under which name each database is restored, and finds the restores that an earlier run began.
+ * @throws DeployError E_RESTORE if the backup lacks the requested part, or if no name is free
+ */
+async function planRestoreSteps(
+  run: BucketRun,
+  part: RestoreScope,
+  backup: Backup,
+  kept: SavedDefinitions,
+): Promise<RestoreStep[]> {
+  const { sql } = run.connected;
+  const present = await readExistingTables(sql);
+  const isForeign = run.isReadOnly || backup.foreign === true;
+  const recover = isForeign ? null : recoverAdvice(part, present);
+  if (recover !== null) run.notes.unshift(recover);
+  const wanted = await requestedRestores(run, part, backup, kept);
+  const all = await readCounts(run, backup);
+  const countsOf = ({ from }: RestorePlan): RowCounts => all.get(from) ?? {};
+  const begun: RestorePlan[] = [];
+  for (const plan of wanted) {
+    const found = await findEarlierRestore(plan, { sql, part, present, isForeign, counts: countsOf(plan) });
+    if (found !== null) begun.push(found);
+  }
+  const others = wanted.filter(plan => !begun.some(({ from }) => from === plan.from));
+  // Finish the begun restores first: StarRocks may be expiring their old partitions.
+  const plans = [...begun, ...planRestore(part, others, present)];
+  return plans.map(plan => ({ plan, counts: countsOf(plan), isBegun: begun.includes(plan) }));
+}
+
+/** If this backup lacks the requested part, the error names another backup that has it. */
+async function requestedRestores(
+  run: BucketRun,
+  part: RestoreScope,
+  backup: Backup,
+  kept: SavedDefinitions,
+): Promise<RestorePlan[]> {
+  const lacking = databasesWithoutSnapshot(backup, kept);
+  const onlyDefined = kept.definitions.databases.filter(name => !lacking.includes(name));
+  try {
+    return plansUnderOriginalNames(part, backup, onlyDefined);
+  } catch (error) {
+    if (!(error instanceof DeployError) || part.kind === 'all') throw error;
+    const hint = await otherBackupHint(run, backup, restoreScopeName(part));
+    throw hint.includes('--from') ? new DeployError({ ...error.problem, hint }) : error;
+  }
+}
+
+/** Does not fail if the bucket has lost the row counts, because the data can still be restored. */
+async function readCounts(run: BucketRun, { name }: Backup): Promise<ReadonlyMap<string, RowCounts>> {
+  const text = await run.connected.bucket.find(`${name}/${BACKUP_OBJECTS.rows}`);
+  try {
+    return new Map(Object.entries(JSON.parse(text ?? '')));
+  } catch {
+    run.undone.push(`The backup ${name} has lost its numbers of rows, so no restored table is compared with it.`);
+    return new Map();
+  }
+}
+
+/** The backup that a restore reads, with its definitions and its repository in StarRocks. */
+interface RestoreSource {
+  readonly backup: Backup;
+  readonly kept: SavedDefinitions;
+  readonly repository: string;
+}
+
+/**
+ * Restores the data of one database, as the run's next step.
+ * @returns null if that failed; the failure is then among the run's problems
+ */
+async function restoreData(run: BucketRun, step: RestoreStep, origin: RestoreSource): Promise<RestoredTables | null> {
+  const { plan, counts, isBegun } = step;
+  const settings = restoredTableSettings(origin.kept, plan);
+  const to = run.restoreContext(origin.repository);
+  // One RESTORE gives all its tables the same number of replicas. Tables that had fewer are reduced afterwards.
+  const had = settings.reduce((most, one) => Math.max(most, one.replicas), 0);
+  const replicas = Math.min(had, run.storingBackendCount) || to.replicas;
+  let restored: RestoredTables | null = null;
+  try {
+    await run.runSteps([plan], 'E_RESTORE', async () => {
+      restored = await (isBegun ? finishRestore : restoreDatabase)(plan, counts, { ...to, replicas });
+      reportExpiry(run, step, origin, restored);
+      reportOffsets(run, step, origin);
+      await reportRows(run, step, origin, restored);
+      return comparisonText(restored);
+    });
+  } catch (error) {
+    if (!(error instanceof DeployError) || error.problem.code !== 'E_ROWS_LOST') throw error;
+    const { backup } = origin;
+    await markDamaged(run, backup.name, `StarRocks missed a file of ${plan.from} in a restore`);
+    const what = plan.tables.length === 1 ? `${plan.from}.${plan.tables[0]?.from}` : plan.from;
+    run.problems.push({ ...error.problem, hint: await otherBackupHint(run, backup, what) });
+  }
+  return restored;
+}
+
+function reportExpiry(
+  run: BucketRun,
+  { plan }: RestoreStep,
+  { kept }: RestoreSource,
+  { held, notHeld }: RestoredTables,
+): void {
+  run.undone.push(...notHeld.map(refusedChangeText));
+  // An earlier run may have switched expiry off, and then only the backup has the original setting.
+  const saved = new Map(restoredTableSettings(kept, plan).map(({ table, expiry }) => [table, expiry]));
+  for (const [table, expiry] of held)
+    run.notes.push(...suspendedExpiryNotes({ database: plan.to, table }, { ...saved.get(table), ...expiry }));
+}
+
+/** Reports both times, because a backup that was resumed a day later may have taken a new snapshot. */
+function reportOffsets(run: BucketRun, { plan }: RestoreStep, { backup, kept }: RestoreSource): void {
+  if (restoresAsCopy(plan) || !kept.definitions.loads.some(({ database }) => database === plan.from)) return;
+  const [read, copied] = [backupStartTime(backup).toISOString(), plan.as_of].map(utcMinuteText);
+  run.notes.push(`The offsets of the routine loads of ${plan.from} are as of ${read}, and its rows as of ${copied}.`);
+}
+
+async function reportRows(
+  run: BucketRun,
+  { plan, isBegun }: RestoreStep,
+  { backup }: RestoreSource,
+  restored: RestoredTables,
+): Promise<void> {
+  const lost = lostRowProblems(table => `${plan.to}.${table}`, restored);
+  // Never offer to swap in a table that lacks rows.
+  run.beside = lost.length === 0 ? swappableTable(plan) : null;
+  if (run.beside !== null) run.notes.push(`To swap it in: npm run restore -- ${run.beside} --swap`);
+  const [first] = plan.tables.filter(({ to }) => restored.tables.get(to)?.lost.length !== 0);
+  if (first === undefined) return;
+  const what = `${plan.from}.${first.from}`;
+  // A resumed restore does not blame the backup: a partition may have been dropped since the earlier run.
+  if (!isBegun) await markDamaged(run, backup.name, `${what} came back without all its rows`);
+  const hint = isBegun ? EXPIRED_SINCE_HINT : await otherBackupHint(run, backup, what);
+  run.problems.push(...lost.map(one => ({ ...one, hint })));
+}
+
+const EXPIRED_SINCE_HINT =
+  'StarRocks may have deleted old partitions since the earlier run. Restore that table again: it comes back beside this one.';
+
+function comparisonText({ tables }: RestoredTables): string {
+  const all = [...tables.values()];
+  const sum = (of: 'equal' | 'unknown') => all.reduce((total, one) => total + one[of], 0);
+  const unknown = sum('unknown');
+  const rest = unknown === 0 ? '' : `; ${unknown} could not be compared`;
+  return `${plural(sum('equal'), 'partition has', 'partitions have')} all rows${rest}`;
 }

@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { tolerateClosedPipe } from '#compiler/command/closed-pipe.ts';
+import { tolerateClosedPipe } from '#compiler/command/command-io.ts';
 import { argumentsWithNpmFlags } from '#compiler/command/npm-flags.ts';
 import { VERSION } from '../version.ts';
 import { addClusterNameOption, runForClusters } from './choose-clusters.ts';

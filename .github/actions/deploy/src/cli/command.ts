@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { DeployError } from '../error.ts';
-import { localFileProblem } from '../report/disk-problem.ts';
-import { problemText } from '../report/problem-text.ts';
+import { localFileProblem } from '../report/local-file-problem.ts';
+import { problemText } from '../report/note-log.ts';
 
 /** The headings in `--help`. */
 export const GROUP_HEADINGS = {

@@ -2,19 +2,28 @@ import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { userInfo } from 'node:os';
 import { basename, resolve } from 'node:path';
+import { $ } from 'zx/core';
 import { shortIpv6 } from '#compiler/contract/address.ts';
-import { plural } from '#compiler/diagnostics/counted.ts';
+import { plural } from '#compiler/diagnostics/wording.ts';
 import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { DeployError } from '../error.ts';
-import type { NewCluster } from '../install/own-files.ts';
-import { splitList } from '../listed-in.ts';
-import type { NewMachineFacts } from '../machine/new-machine.ts';
-import { fetchHostKey } from '../ssh/fetch-host-key.ts';
-import type { ScannedHostKey } from './add-host-keys.ts';
+import type { NewCluster } from '../install/owner-files.ts';
+import {
+  type NewMachineFacts,
+  newMachineCommand,
+  parseNewMachine,
+  suggestedLoginUser,
+} from '../machine/new-machine.ts';
+import { splitList } from '../split-list.ts';
+import { execOnce } from '../ssh/connection-pool.ts';
+import { newSshCounters } from '../ssh/counters.ts';
+import type { SshCredentials } from '../ssh/credentials.ts';
+import { fetchHostKey } from '../ssh/host-key.ts';
+import type { HostKey } from '../ssh/known-hosts.ts';
 import { askLine, canAsk } from './ask.ts';
-import { FIRST_CONTACT_TIMEOUT_S, type NewMachinesProbe, probeNewMachines, resolveSshConfig } from './first-look.ts';
-import { scanAndConfirmHostKeys } from './learn-keys.ts';
-import { printNotice } from './say.ts';
+import { type ScannedHostKey, scanAndConfirmHostKeys } from './host-keys.ts';
+import { printNotice } from './output.ts';
+import { loadUserKeys } from './user-keys.ts';
 
 export interface NewClusterOptions {
   readonly name?: string;
@@ -205,3 +214,81 @@ export function suggestDataFolder(disks: readonly Disk[]): string {
     return DEFAULT_DATA_FOLDER;
   return `${best.mount}/starrocks-ha`;
 }
+
+/** Short, so that a machine that is off does not hold up the first setup. */
+export const FIRST_CONTACT_TIMEOUT_S = 8;
+
+interface SshConfig {
+  readonly hostname: string;
+  readonly user: string;
+  readonly port: number;
+}
+
+interface NewMachinesProbe {
+  /** A user who can log in to every machine that answered; null if none was found. */
+  readonly user: string | null;
+  /** The machines that let this user in, by address. */
+  readonly machines: ReadonlyMap<string, NewMachineFacts>;
+}
+
+/**
+ * Returns where and how the person's own `ssh` would log in: what ~/.ssh/config says, or its defaults.
+ * @param host as the person calls it, because that file knows a machine by its alias and not by its address
+ */
+async function resolveSshConfig(host: string): Promise<SshConfig> {
+  // `ssh -G` only prints the settings, and connects to nothing.
+  const settings = (await $({ nothrow: true, quiet: true })`ssh -G -- ${host}`).stdout;
+  return {
+    hostname: /^hostname (\S+)$/m.exec(settings)?.[1] ?? host,
+    user: /^user (\S+)$/m.exec(settings)?.[1] ?? userInfo().username,
+    port: Number(/^port (\d+)$/m.exec(settings)?.[1] ?? 22),
+  };
+}
+
+/**
+ * Logs in to new machines and looks at their disks and rights. Changes nothing there.
+ * @param users who may be able to log in, the most likely first
+ */
+async function probeNewMachines(keys: readonly ScannedHostKey[], users: readonly string[]): Promise<NewMachinesProbe> {
+  const credentials = await loadUserKeys(undefined).catch(() => null);
+  const [first] = keys;
+  if (credentials === null || first === undefined) return { user: null, machines: new Map() };
+  const wanted = [...users];
+  for (const user of wanted) {
+    const said = await probeNewMachine(first, user, credentials);
+    const other = suggestedLoginUser(said);
+    if (other !== undefined && !wanted.includes(other)) wanted.push(other);
+    if (parseNewMachine(said) === null) continue;
+    const all = await Promise.all(
+      keys.map(async key => [key.host, parseNewMachine(await probeNewMachine(key, user, credentials))] as const),
+    );
+    return { user, machines: new Map(all.flatMap(([host, seen]) => (seen === null ? [] : [[host, seen] as const]))) };
+  }
+  return { user: null, machines: new Map() };
+}
+
+/** @returns the output of the probe; '' if the login or the command fails */
+async function probeNewMachine(
+  { host, port, key }: ScannedHostKey,
+  user: string,
+  credentials: SshCredentials,
+): Promise<string> {
+  const access = { address: host, host, port, user, sudo: false, bastion: null, host_key: pinOf(key) };
+  try {
+    const { stdout, stderr } = await execOnce(access, newMachineCommand, {
+      credentials,
+      knownHosts: [],
+      counters: newSshCounters(),
+      signal: AbortSignal.timeout(2 * FIRST_CONTACT_TIMEOUT_S * 1000),
+      limitSeconds: FIRST_CONTACT_TIMEOUT_S,
+      timeoutMs: FIRST_CONTACT_TIMEOUT_S * 1000,
+      maxBytes: 2 ** 20,
+    });
+    return `${stdout}\n${stderr}`;
+  } catch (error) {
+    if (error instanceof DeployError) return '';
+    throw error;
+  }
+}
+
+const pinOf = ({ type, blob }: HostKey): string => `${type} ${blob.toString('base64')}`;

@@ -1,7 +1,7 @@
 /** Options that several commands have. */
 import { type Command, InvalidArgumentError } from 'commander';
-import { splitList } from '../listed-in.ts';
 import { KNOWN_HOSTS_FILE } from '../repository/known-hosts-file.ts';
+import { splitList } from '../split-list.ts';
 
 /** Refuses an empty value: `--hosts "$HOST"` with an unset variable must not mean all hosts. */
 export function nonEmptyValue(value: string): string {

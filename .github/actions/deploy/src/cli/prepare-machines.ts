@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { plural } from '#compiler/diagnostics/counted.ts';
-import { addressRangeText } from '../report/address-range.ts';
+import { plural } from '#compiler/diagnostics/wording.ts';
+import { addressRangeText } from '../report/addresses.ts';
+import { hostsToPrepare, preparationLines, type SafeFixOnHost, safeFixesOn } from '../report/doctor-report.ts';
 import { newNote } from '../report/note.ts';
 import { noteOnScreen } from '../report/note-screen.ts';
-import { hostsToPrepare, preparationLines, type SafeFixOnHost, safeFixesOn } from '../report/preparation-text.ts';
 import type { Examination, ExaminedMachine, MachineExaminer } from '../run/examine.ts';
 import { askYesNo, canAsk } from './ask.ts';
-import { printNotice } from './say.ts';
+import { printNotice } from './output.ts';
 
 /** Returns the problems that `doctor --fix` can fix. Skips machines that another run has locked. */
 export const fixableProblems = ({ machines }: Examination): SafeFixOnHost[] =>

@@ -2,8 +2,7 @@ import { type Command, Option } from 'commander';
 import { VERBS, type Verb } from '../verbs.ts';
 import type { CommandDefinition } from './command.ts';
 import { nonEmptyValue, OPTION, timeoutsOption, withReportOptions } from './options.ts';
-import { runInTerminal } from './run-in-terminal.ts';
-import type { TerminalOptions } from './terminal-options.ts';
+import { runInTerminal, type TerminalOptions } from './run-in-terminal.ts';
 
 type OwnParts = Pick<CommandDefinition, 'group'> & Partial<Pick<CommandDefinition, 'npmScript' | 'options' | 'run'>>;
 

@@ -1,9 +1,9 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
-import { shellQuote } from '../ssh/quote.ts';
-import { becomeRootHint, lacksRoot } from '../world/not-root.ts';
+import { shellQuote } from '../ssh/shell-text.ts';
+import { hasNoNodes } from '../world/placement.ts';
 import { markerOfOtherCluster } from '../world/strangers.ts';
-import { reachedMachines, type World } from '../world/world.ts';
+import { type ObservedMachine, reachedMachines, type World } from '../world/world.ts';
 import { type Condition, evaluateCondition, refusalsOfResults } from './condition.ts';
 
 /** If a machine belongs to another cluster, all its other problems are about that cluster. */
@@ -89,3 +89,17 @@ export const ACCESS_CONDITIONS: readonly Condition[] = [
     fix: { todo: 'If that run is gone, free its lock from here: `npm run repair -- unlock`', command: '' },
   },
 ];
+
+/**
+ * Returns whether the SSH user lacks the rights of root where a deploy needs them: to use Docker, to write the folders, or
+ * to see whose ports are open. Every other problem of that machine may come from this one.
+ */
+export const lacksRoot = (host: CompiledHost, { visitor, docker, disks, listeners }: ObservedMachine): boolean =>
+  visitor === true &&
+  !hasNoNodes(host) &&
+  ((!docker.known && /permission denied/.test(docker.reason)) ||
+    disks.some(({ access }) => access === 'forbidden') ||
+    listeners.some(({ owner }) => owner === '?'));
+
+export const becomeRootHint = ({ ssh }: CompiledHost): string =>
+  `write \`ssh: { user: ${ssh.user}, sudo: true }\` into cluster.yaml, or log in as root`;

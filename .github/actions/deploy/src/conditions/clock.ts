@@ -1,7 +1,6 @@
-import { placementsOf } from '../world/place.ts';
+import { placementsOf } from '../world/placement.ts';
 import type { ObservedMachine } from '../world/world.ts';
-import { type Condition, conditionFromFacts, type MachineEvidence } from './condition.ts';
-import { type Fix, safeFix } from './fix.ts';
+import { type Condition, conditionFromFacts, type Fix, type MachineEvidence, safeFix } from './condition.ts';
 import { enableTimeSync } from './packages.ts';
 
 /** BDB JE refuses a peer whose clock is off by more (max_bdbje_clock_delta_ms). */

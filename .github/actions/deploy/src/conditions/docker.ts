@@ -1,8 +1,17 @@
-import { shellQuote } from '../ssh/quote.ts';
-import { allServicesOf } from '../world/place.ts';
-import { type Condition, checkNumericFact, conditionFromFacts, type MachineEvidence } from './condition.ts';
+import { shellQuote } from '../ssh/shell-text.ts';
+import { allServicesOf } from '../world/placement.ts';
+import {
+  type Condition,
+  checkNumericFact,
+  commandChange,
+  conditionFromFacts,
+  type Fix,
+  type MachineChange,
+  type MachineEvidence,
+  safeFix,
+  shellCommandOfChanges,
+} from './condition.ts';
 import { formatGigabytes } from './disks.ts';
-import { commandChange, type Fix, type MachineChange, safeFix, shellCommandOfChanges } from './fix.ts';
 import {
   DOCKER_INSTALL_URL,
   installCompose,

@@ -1,5 +1,5 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { nodeServicesOf } from '../world/place.ts';
+import { nodeServicesOf } from '../world/placement.ts';
 import { type Condition, checkNumericFact, conditionFromFacts } from './condition.ts';
 
 const gib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(1)} GiB`;

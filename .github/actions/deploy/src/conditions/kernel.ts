@@ -1,6 +1,13 @@
-import { shellQuote } from '../ssh/quote.ts';
-import { type Condition, checkNumericFact, conditionFromFacts } from './condition.ts';
-import { commandChange, type Fix, manualFix, safeFix } from './fix.ts';
+import { shellQuote } from '../ssh/shell-text.ts';
+import {
+  type Condition,
+  checkNumericFact,
+  commandChange,
+  conditionFromFacts,
+  type Fix,
+  manualFix,
+  safeFix,
+} from './condition.ts';
 
 export const sysctlFix = (name: string, value: string | number): Fix =>
   safeFix(`Set ${name}, also for the time after a reboot`, [{ kind: 'setting', name, value: String(value) }]);

@@ -1,5 +1,12 @@
-import { type Condition, conditionFromFacts, evaluateCondition, type MachineEvidence } from './condition.ts';
-import { type MachineChange, SYSCTL_FILE, safeFix } from './fix.ts';
+import {
+  type Condition,
+  conditionFromFacts,
+  evaluateCondition,
+  type MachineChange,
+  type MachineEvidence,
+  SYSCTL_FILE,
+  safeFix,
+} from './condition.ts';
 import { KERNEL_CONDITIONS, readSysctlCommand } from './kernel.ts';
 import { PORT_CONDITIONS } from './ports.ts';
 

@@ -1,5 +1,4 @@
-import type { MachineEvidence } from './condition.ts';
-import { commandChange, type MachineChange } from './fix.ts';
+import { commandChange, type MachineChange, type MachineEvidence } from './condition.ts';
 
 /** The keys match names in /etc/os-release (ID, ID_LIKE); the first match wins. */
 const MANAGERS: readonly (readonly [RegExp, readonly string[]])[] = [

@@ -1,5 +1,5 @@
 import type { BeService, ClusterJson, FeService, ToolService } from '#compiler/contract/cluster-json.ts';
-import { allServicesOf, openedPorts, portsOfHost } from '../world/place.ts';
+import { allServicesOf, openedPorts, portsOfHost } from '../world/placement.ts';
 import type { ObservedMachine, PortListener } from '../world/world.ts';
 import { type Condition, conditionFromFacts, type MachineEvidence } from './condition.ts';
 import { readSysctlCommand, sysctlFix } from './kernel.ts';

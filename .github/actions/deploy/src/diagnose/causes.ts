@@ -1,13 +1,11 @@
 import { CLOCK_AGREES } from '../conditions/clock.ts';
-import { type Condition, fixOf } from '../conditions/condition.ts';
+import { type Condition, fixOf, fixText } from '../conditions/condition.ts';
 import { META_DISK_HAS_SPACE, STORAGE_DISKS_HAVE_SPACE } from '../conditions/disks.ts';
 import { DOCKER_ALLOWS_ULIMITS, DOCKER_HAS_SPACE } from '../conditions/docker.ts';
-import { fixText } from '../conditions/fix.ts';
 import { HAS_AVX2, HAS_ENOUGH_MEMORY } from '../conditions/hardware.ts';
-import { REVERSE_LOOKUP_ANSWERS } from '../conditions/network.ts';
+import { REACHES_OTHER_MACHINES, REVERSE_LOOKUP_ANSWERS } from '../conditions/network.ts';
 import { PORTS_ARE_FREE } from '../conditions/ports.ts';
-import { REACHES_OTHER_MACHINES } from '../conditions/ways.ts';
-import { hasLostData, isContainerRunning, lostFolders, runsWithoutData } from '../world/situation.ts';
+import { hasLostData, isContainerRunning, lostFolders, runsWithoutData } from '../world/cluster-view.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import { machineEvidenceOf, type NodeEvidence } from './evidence.ts';
 import {
@@ -36,7 +34,7 @@ import {
   type Symptom,
   takenPort,
   wrongFeHost,
-} from './signs.ts';
+} from './symptoms.ts';
 
 /** A known cause: its symptom, its meaning, and what to do. The first match is the most likely one. */
 export interface KnownCause {

@@ -1,7 +1,7 @@
 import { parse } from 'yaml';
+import { isAppEnvVariable, isUnusedScript } from '#compiler/emit/service-digest.ts';
 import { isReservedEnvName } from '#compiler/rules/environment.ts';
-import { holdsSecret } from '#compiler/rules/secret-conf.ts';
-import { isAppEnvVariable, isUnusedScript } from '#compiler/rules/without-effect.ts';
+import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import type { HandMadeContainer } from '../world/world.ts';
 
 /** Keys of `ulimits` without a default of this program. */

@@ -3,17 +3,17 @@
 import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { writeFileAtomically } from '#compiler/command/write-whole.ts';
+import { createTwoFilesPatch } from 'diff';
+import { writeFileAtomically } from '#compiler/command/command-io.ts';
 import { DeployError } from '../error.ts';
 import type { Env } from '../github/client.ts';
 import { NoReleaseError, RELEASE_SOURCE_HINT } from '../github/release-assets.ts';
 import { runProgram } from '../run-program.ts';
-import { changelogSince, isNewerProgramVersion } from './changelog.ts';
 import { fetchRelease } from './fetch-release.ts';
+import { PACKAGE_JSON } from './owner-files.ts';
 import { ORIGIN_PATH, originFileText, PROGRAM_PATH, SCHEMA_PATH } from './program-files.ts';
-import { readBytesIfExists } from './read-if-there.ts';
-import type { ProgramRelease } from './release.ts';
-import { planUpdate, type UpdatePlan } from './update-plan.ts';
+import { readBytesIfExists } from './read-if-exists.ts';
+import type { ProgramRelease, TextsByPath } from './release.ts';
 
 export interface PreparedUpdate {
   readonly from: string;
@@ -161,3 +161,67 @@ const olderRelease = (installed: string, next: string): DeployError =>
     message: `This repository has ${installed}, and ${next} is older.`,
     hint: 'To go back, revert the commit of the update.',
   });
+
+/** A workflow that its owner has changed, or that the run may not write. */
+export interface ManualWorkflowChange {
+  readonly path: string;
+  /** '' for a workflow that the old release did not have. */
+  readonly from: string;
+  readonly to: string;
+}
+
+interface UpdatePlan {
+  readonly write: TextsByPath;
+  /** Files that only the old release had. */
+  readonly remove: readonly string[];
+  readonly byHand: readonly ManualWorkflowChange[];
+}
+
+/**
+ * Plans what an update does to the files of a repository.
+ * @param there the files of the repository
+ * @param mayWriteWorkflows false for a workflow's token, which GitHub does not let write workflows
+ */
+export function planUpdate(
+  old: ProgramRelease,
+  next: ProgramRelease,
+  there: TextsByPath,
+  mayWriteWorkflows: boolean,
+): UpdatePlan {
+  const write = new Map(Object.entries(next.action).filter(([path, text]) => there.get(path) !== text));
+  const byHand: ManualWorkflowChange[] = [];
+  for (const [path, to] of Object.entries(next.workflows)) {
+    const from = old.workflows[path] ?? '';
+    if (from === to || there.get(path) === to) continue;
+    // A person who deleted a workflow does not want its next version.
+    if (from !== '' && !there.has(path)) continue;
+    if (mayWriteWorkflows && (there.get(path) ?? '') === from) write.set(path, to);
+    else byHand.push({ path, from, to });
+  }
+  const ofProgram = Object.keys(old.action).filter(path => path !== PACKAGE_JSON);
+  const remove = ofProgram.filter(path => there.has(path) && !(path in next.action));
+  return { write, remove, byHand };
+}
+
+/** Returns the lines that a person changes in a workflow. */
+export const workflowPatch = ({ path, from, to }: ManualWorkflowChange): string =>
+  createTwoFilesPatch(path, path, from, to, undefined, undefined, { context: 3 })
+    .split('\n')
+    .filter(line => !/^=+$/.test(line))
+    .join('\n')
+    .trimEnd();
+
+/** Returns the sections of a changelog that are newer than a release, newest first, without the heading of the page. */
+export function changelogSince(changelog: string, version: string): string {
+  const sections = changelog.split(/^(?=## )/m).slice(1);
+  const newer = sections.filter(section => isNewerProgramVersion(/^## (\S+)/.exec(section)?.[1] ?? '', version));
+  return newer.join('').trim();
+}
+
+/** Compares releases such as 1.10.0 and 1.9.2. */
+export function isNewerProgramVersion(one: string, other: string): boolean {
+  const numbers = (version: string) => version.split('.').map(Number);
+  const [left, right] = [numbers(one), numbers(other)];
+  const at = left.findIndex((number, index) => number !== right[index]);
+  return at !== -1 && (left[at] ?? 0) > (right[at] ?? 0);
+}

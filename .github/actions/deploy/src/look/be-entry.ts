@@ -1,12 +1,17 @@
+import { hostPort } from '#compiler/contract/address.ts';
 import { bePortNames, defaultPort } from '#compiler/ports/names.ts';
 import { BE_MEMORY_PERCENT_ALONE, BE_MEMORY_PERCENT_BESIDE_FE } from '#compiler/rules/memory.ts';
-import type { WrittenBeInstance, WrittenBePorts, WrittenHost, WrittenStorageFolder } from '#compiler/schema/written.ts';
+import type {
+  WrittenBeInstance,
+  WrittenBePorts,
+  WrittenHost,
+  WrittenStorageFolder,
+} from '#compiler/schema/cluster-yaml.ts';
 import type { RunningNode } from '../machine/machine-seen.ts';
-import type { SettingValues, StorageDisk } from '../starrocks/cluster-seen.ts';
+import type { SettingValues, StorageDisk } from '../starrocks/survey-types.ts';
 import type { BackendRow } from '../world/world.ts';
-import { importedConf } from './conf-lines.ts';
 import { type HostEntrySource, pathOnMachine, runningConf } from './entry-source.ts';
-import { importedJvmOptions } from './jvm-options.ts';
+import { importedConf, importedJvmOptions } from './imported-conf.ts';
 
 /** Where the compiler puts the data of the first BE, below `deploy_dir`. */
 const DEFAULT_STORAGE = '/data/be/storage';
@@ -109,7 +114,7 @@ const withExplicitPorts = (one: WrittenBeInstance, index: number): WrittenBeInst
   index === 0 ? one : { ...one, ports: { ...DEFAULT_PORTS, ...one.ports } };
 
 /** Returns the ports of a BE or compute node. Its row lacks the starlet_port, which its settings may have. */
-export const runningPorts = (row: BackendRow, starlet = `${defaultPort('starlet_port')}`): WrittenBePorts => ({
+const runningPorts = (row: BackendRow, starlet = `${defaultPort('starlet_port')}`): WrittenBePorts => ({
   be_port: row.be_port,
   be_http_port: row.http_port,
   heartbeat_service_port: row.heartbeat_port,
@@ -146,4 +151,29 @@ function storageEntry(
   if (isSsd === undefined && one.lines === null)
     note(`the medium of ${there} on ${row.host} is not known: write \`medium: SSD\` if the BE has it so`);
   return [{ path: there, ...(isSsd === true && { medium: 'SSD' }) }];
+}
+
+/** Describes the compute node of a machine. cluster.yaml allows only one for each machine. */
+export function cnEntry({ machine, seen, note }: HostEntrySource): Partial<WrittenHost> {
+  const [row, ...others] = machine.compute_nodes;
+  if (row === undefined) return {};
+  for (const { heartbeat_port } of others)
+    note(
+      `the CN ${hostPort(machine.address, heartbeat_port)} has no place in cluster.yaml: a machine has one compute node`,
+    );
+  const node = seen?.nodes.find(({ kind }) => kind === 'cn');
+  const conf = runningConf(node);
+  if (conf === null) note(`the memory limit and the cache of the CN on ${machine.address} are not known`);
+  const is = runningPorts(row, conf?.get('starlet_port'));
+  // Beside a BE, the compiler would assign new ports to the compute node, so the entry names the ports in use.
+  const named = bePortNames.filter(
+    name => (is[name] ?? 0) > 0 && (machine.backends.length > 0 || is[name] !== defaultPort(name)),
+  );
+  const ports = Object.fromEntries(named.map(name => [name, is[name]]));
+  const mem_limit = conf?.get('mem_limit');
+  const cn = {
+    ...(mem_limit === undefined ? {} : { mem_limit }),
+    ...(named.length === 0 ? {} : { ports }),
+  };
+  return { cn: Object.keys(cn).length === 0 ? true : cn };
 }

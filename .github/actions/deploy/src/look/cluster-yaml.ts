@@ -1,21 +1,21 @@
 import { isIpv6, isNameAddress } from '#compiler/contract/address.ts';
-import { capitalize } from '#compiler/diagnostics/capital.ts';
+import { capitalize } from '#compiler/diagnostics/wording.ts';
 import { type FoundCluster, type ImportSuccess, writeClusterYaml } from '#compiler/import/write.ts';
 import { type FePortName, fePortNames } from '#compiler/ports/names.ts';
-import { releaseWithoutBuild } from '#compiler/releases/order.ts';
+import { releaseWithoutBuild } from '#compiler/releases/compare.ts';
 import { addressKind, isMachineAddress } from '#compiler/rules/addresses.ts';
+import { holdsSecret, suggestEnvName } from '#compiler/rules/secret-detection.ts';
 import { hasOnlySafeCharacters } from '#compiler/rules/value-characters.ts';
-import type { WrittenDefaults } from '#compiler/schema/written.ts';
+import type { WrittenDefaults, WrittenHost, WrittenSharedData } from '#compiler/schema/cluster-yaml.ts';
 import { DeployError } from '../error.ts';
 import type { InventoryByAddress, MachineInventory } from '../machine/machine-seen.ts';
-import { addressRangeText } from '../report/address-range.ts';
-import type { ClusterSurvey } from '../starrocks/cluster-seen.ts';
-import { leaderRow, renameHostSql } from '../world/row.ts';
+import { addressRangeText } from '../report/addresses.ts';
+import type { ClusterSurvey } from '../starrocks/survey-types.ts';
+import { leaderRow, renameHostSql } from '../world/rows.ts';
 import type { FrontendRow } from '../world/world.ts';
 import { hostsByRelease } from './findings.ts';
 import { importedHostEntry } from './host-entry.ts';
-import { membersByMachine } from './machine.ts';
-import { asSharedDataHost, sharedDataEntry } from './shared-data.ts';
+import { membersByMachine } from './members.ts';
 
 /** How the machines were reached. */
 export interface SshUserAndPort {
@@ -222,4 +222,29 @@ function noteUnseen({ fe_settings, be_settings }: ClusterSurvey, machines: Inven
         `nobody could see StarRocks on ${addressRangeText(silent)}: heap, JVM options, data folders and environment are missing there`,
       );
   }
+}
+
+/** StarRocks shows the secrets that it knows of as asterisks. */
+const isSecret = ([name, value]: readonly [string, string]): boolean => /^\*+$/.test(value) || holdsSecret(name, value);
+
+/** Describes the storage volume of a cluster on object storage; null if BEs hold the data. */
+function sharedDataEntry({ volume }: ClusterSurvey, note: (text: string) => void): WrittenSharedData | null {
+  if (volume?.known !== true || volume.value === null) return null;
+  const { location, properties } = volume.value;
+  // StarRocks also shows what is switched off.
+  const set = Object.entries(properties).filter(([, value]) => value !== '' && value !== 'false');
+  const secrets = set.filter(isSecret).map(([name]) => [name, suggestEnvName(name)] as const);
+  const open = set.filter(property => !isSecret(property));
+  if (secrets.length > 0)
+    note(`give the run the secrets of the storage volume as ${secrets.map(([, name]) => name).join(' and ')}`);
+  return {
+    location,
+    ...(open.length === 0 ? {} : { properties: Object.fromEntries(open) }),
+    ...(secrets.length === 0 ? {} : { secrets: Object.fromEntries(secrets) }),
+  };
+}
+
+/** Leaves out the defaults of a cluster on object storage, where a machine has a compute node and no BE. */
+function asSharedDataHost({ be: _, cn = 'none', ...entry }: WrittenHost): WrittenHost {
+  return cn === true ? entry : { ...entry, cn };
 }

@@ -1,8 +1,8 @@
+import { hostPathOf } from '../machine/container-paths.ts';
 import type { InventoryContainer, MachineInventory, RunningNode } from '../machine/machine-seen.ts';
-import { hostPathOf } from '../machine/mounted-at.ts';
-import type { ClusterSurvey } from '../starrocks/cluster-seen.ts';
+import type { ClusterSurvey } from '../starrocks/survey-types.ts';
 import { parseHandWrittenConf } from '../world/conf-values.ts';
-import type { MachineMembers } from './machine.ts';
+import type { MachineMembers } from './members.ts';
 
 /** Everything from which the entry of one machine is made. */
 export interface HostEntrySource {

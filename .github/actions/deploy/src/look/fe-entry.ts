@@ -1,15 +1,14 @@
 import { isDerivedFromMachine, isFeDefault } from '#compiler/releases/fe-default.ts';
 import { confKeyRefusal } from '#compiler/rules/conf.ts';
 import { FE_HEAP_BYTES_ALONE, FE_HEAP_BYTES_BESIDE_BE } from '#compiler/rules/memory.ts';
-import { holdsSecret } from '#compiler/rules/secret-conf.ts';
+import { holdsSecret } from '#compiler/rules/secret-detection.ts';
+import type { WrittenHost } from '#compiler/schema/cluster-yaml.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
-import type { WrittenHost } from '#compiler/schema/written.ts';
 import type { RunningNode } from '../machine/machine-seen.ts';
-import type { SettingValues } from '../starrocks/cluster-seen.ts';
+import type { SettingValues } from '../starrocks/survey-types.ts';
 import { toConfSyntax } from '../world/conf-values.ts';
-import { importedConf } from './conf-lines.ts';
 import { type HostEntrySource, pathOnMachine, runningConf } from './entry-source.ts';
-import { importedJvmOptions } from './jvm-options.ts';
+import { importedConf, importedJvmOptions } from './imported-conf.ts';
 
 export const DEFAULT_DEPLOY_DIR = schema.definitions.deploy_dir.default;
 

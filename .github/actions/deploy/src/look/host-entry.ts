@@ -1,11 +1,10 @@
+import { isAppEnvVariable, isUnusedScript } from '#compiler/emit/service-digest.ts';
 import { acceptsMount, containerConfFolder } from '#compiler/rules/container-files.ts';
 import { isReservedEnvName } from '#compiler/rules/environment.ts';
-import { isAppEnvVariable, isUnusedScript } from '#compiler/rules/without-effect.ts';
+import type { WrittenHost } from '#compiler/schema/cluster-yaml.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
-import type { WrittenHost } from '#compiler/schema/written.ts';
 import type { InventoryContainer } from '../machine/machine-seen.ts';
-import { beEntry } from './be-entry.ts';
-import { cnEntry } from './cn-entry.ts';
+import { beEntry, cnEntry } from './be-entry.ts';
 import type { HostEntrySource } from './entry-source.ts';
 import { DEFAULT_DEPLOY_DIR, feEntry } from './fe-entry.ts';
 

@@ -1,12 +1,11 @@
-import { plural } from '#compiler/diagnostics/counted.ts';
+import { plural } from '#compiler/diagnostics/wording.ts';
 import { formatGigabytes, MIN_META_FREE_BYTES } from '../conditions/disks.ts';
 import { HUGE_PAGES_FILE } from '../conditions/kernel.ts';
 import type { InventoryByAddress, MachineInventory, RunningNode } from '../machine/machine-seen.ts';
-import { addressRangeText } from '../report/address-range.ts';
-import type { SettingValues } from '../starrocks/cluster-seen.ts';
+import { addressRangeText } from '../report/addresses.ts';
+import type { SettingValues } from '../starrocks/survey-types.ts';
 import { javaOptionsOf, parseHandWrittenConf } from '../world/conf-values.ts';
-import { badFinding, type LookFinding, warningFinding } from './findings.ts';
-import { differingSettings, differingSettingText } from './settings-differ.ts';
+import { badFinding, differingSettings, differingSettingText, type LookFinding, warningFinding } from './findings.ts';
 
 type ReachedMachines = readonly (readonly [address: string, machine: MachineInventory])[];
 

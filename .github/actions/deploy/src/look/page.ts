@@ -1,9 +1,8 @@
-import { plural } from '#compiler/diagnostics/counted.ts';
-import { type ColourMode, styledText, type TextStyle } from '../report/colour.ts';
+import { plural } from '#compiler/diagnostics/wording.ts';
 import { machineTable, nodeCounts } from '../report/machine-table.ts';
 import { type Note, newNote } from '../report/note.ts';
 import { noteOnScreen } from '../report/note-screen.ts';
-import { wrapBehindPrefix, wrapText } from '../report/wrapped.ts';
+import { type ColourMode, styledText, type TextStyle, wrapBehindPrefix, wrapText } from '../report/terminal-text.ts';
 import type { ClusterAssessment } from './assessment.ts';
 import type { LookFinding } from './findings.ts';
 

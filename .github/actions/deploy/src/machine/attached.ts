@@ -1,7 +1,6 @@
 import type { Writable } from 'node:stream';
-import type { StreamedCommand, StreamingConnection } from '../ssh/connect.ts';
-import { shellQuote } from '../ssh/quote.ts';
-import { minifyScript } from '../ssh/short-script.ts';
+import type { StreamedCommand, StreamingConnection } from '../ssh/connection.ts';
+import { minifyScript, shellQuote } from '../ssh/shell-text.ts';
 import attachedScript from './attached.sh';
 
 interface AttachedCommand {

@@ -1,14 +1,15 @@
+import { isIpv6 } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { noForwardingError } from '../conditions/network.ts';
 import { withDeadline } from '../deadline.ts';
 import { DeployError } from '../error.ts';
 import { Semaphore } from '../semaphore.ts';
-import { type ExecResult, isForwardingForbidden, type StreamingConnection } from '../ssh/connect.ts';
+import { type ExecResult, isForwardingForbidden, type StreamingConnection } from '../ssh/connection.ts';
+import { ConnectionPool } from '../ssh/connection-pool.ts';
 import type { SshLoginOptions } from '../ssh/login.ts';
-import { ConnectionPool } from '../ssh/reach.ts';
+import { shellQuote } from '../ssh/shell-text.ts';
 import type { MachineRoute } from '../starrocks/cluster-state.ts';
 import { type Known, known, type ObservedMachine, unknown, type World } from '../world/world.ts';
-import { parseResolvedNames, resolveNamesCommand } from './look-up.ts';
 import { type CachedMachineFacts, NO_CACHED_FACTS, observeCommand, parseObservation } from './observation.ts';
 
 interface Options {
@@ -163,3 +164,25 @@ const unreachable = (address: string): DeployError =>
     message: `${address} could not be reached.`,
     hint: 'Start that machine, or check its SSH server.',
   });
+
+/**
+ * Resolves all names in parallel, because an unknown name may take as long as the name server's timeout.
+ * @param asked the machine's address; it decides between IPv4 and IPv6 answers
+ */
+export const resolveNamesCommand = (names: readonly string[], asked: string): string =>
+  `sh -c ${shellQuote(RESOLVE_SCRIPT)} ${isIpv6(asked) ? 'ahostsv6' : 'ahostsv4'} ${names.map(shellQuote).join(' ')}`;
+
+const RESOLVE_SCRIPT = 'for name; do echo "$name $(timeout 4 getent "$0" -- "$name" | head -n 1)" & done; wait';
+
+/**
+ * Returns the address of each name that was resolved.
+ * @param asked the machine's address. It replaces a loopback answer: some machines map their own name to 127.0.1.1
+ */
+export const parseResolvedNames = (text: string, asked: string): ReadonlyMap<string, string> =>
+  new Map(
+    text.split('\n').flatMap(line => {
+      const [, name, address] = /^(\S+) (\d+\.\d+\.\d+\.\d+|[\da-f]+:[\da-f:]+)\s/.exec(line) ?? [];
+      if (name === undefined || address === undefined) return [];
+      return [[name, address === '127.0.1.1' || address === '127.0.0.1' ? asked : address] as const];
+    }),
+  );

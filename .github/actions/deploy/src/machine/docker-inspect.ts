@@ -1,7 +1,7 @@
 import { parseHandWrittenConf } from '../world/conf-values.ts';
 import { type Container, type HandMadeContainer, known, type ObservedMachine, unknown } from '../world/world.ts';
-import { handMadeDataFolders } from './data-folders.ts';
-import { parseJsonOrNull } from './docker-output.ts';
+import { parseJsonOrNull } from './command-output.ts';
+import { handMadeDataFolders } from './container-paths.ts';
 import type { whyDockerIsUnfit } from './unfit-docker.ts';
 
 export function parseDockerStatus(

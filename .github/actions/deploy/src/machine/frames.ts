@@ -1,6 +1,6 @@
 import type { Duplex, Readable } from 'node:stream';
 import { DeployError } from '../error.ts';
-import { connectionLostError } from '../ssh/connect.ts';
+import { connectionLostError } from '../ssh/connection.ts';
 
 /** A request to session.sh: an operation with its arguments and its standard input. */
 export interface SessionRequest {

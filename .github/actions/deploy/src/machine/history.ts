@@ -1,5 +1,5 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { shellQuote } from '../ssh/quote.ts';
+import { shellQuote } from '../ssh/shell-text.ts';
 import historyScript from './history.sh';
 
 export const historyCommand = (host: CompiledHost): string =>

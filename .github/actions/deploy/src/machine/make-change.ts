@@ -1,6 +1,5 @@
-import { type MachineChange, SYSCTL_FILE } from '../conditions/fix.ts';
-import { shellQuote } from '../ssh/quote.ts';
-import { minifyScript } from '../ssh/short-script.ts';
+import { type MachineChange, SYSCTL_FILE } from '../conditions/condition.ts';
+import { minifyScript, shellQuote } from '../ssh/shell-text.ts';
 import makeChangeScript from './make-change.sh';
 
 /** The name under which the script runs, so that people find it among the processes of a machine. */

@@ -1,9 +1,8 @@
 import { PassThrough, Readable, Writable } from 'node:stream';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../error.ts';
-import type { StreamingConnection } from '../ssh/connect.ts';
-import { shellQuote } from '../ssh/quote.ts';
-import { minifyScript } from '../ssh/short-script.ts';
+import type { StreamingConnection } from '../ssh/connection.ts';
+import { minifyScript, shellQuote } from '../ssh/shell-text.ts';
 import script from './metadata-image.sh';
 import { feFolder } from './requests.ts';
 

@@ -1,5 +1,5 @@
-import { LIST_DISKS_COMMAND, parseDataDisks } from '../conditions/data-disks.ts';
-import { shellQuote } from '../ssh/quote.ts';
+import { LIST_DISKS_COMMAND, parseDataDisks } from '../conditions/disks.ts';
+import { shellQuote } from '../ssh/shell-text.ts';
 
 /** Facts of a machine from which `init` proposes answers. */
 export interface NewMachineFacts {

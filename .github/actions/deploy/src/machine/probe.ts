@@ -1,9 +1,9 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import { MACHINE_CONDITIONS } from '../conditions/all-conditions.ts';
 import { CONNECT_RESULTS, type ConnectResult, type MachineTask, taskNeedsCondition } from '../conditions/condition.ts';
-import { MACHINE_CONDITIONS } from '../conditions/conditions.ts';
 import { DeployError } from '../error.ts';
-import { shellQuote } from '../ssh/quote.ts';
+import { shellQuote } from '../ssh/shell-text.ts';
 import probeScript from './probe.sh';
 
 /** A question for one machine that a normal observation does not answer: see probe.sh. */

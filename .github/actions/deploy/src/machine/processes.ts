@@ -1,8 +1,7 @@
 import { isNameAddress } from '#compiler/contract/address.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { PortListener } from '../world/world.ts';
-import { groupLines } from './chunks.ts';
-import { containerIdsInCgroups } from './container-ids.ts';
+import { groupLines } from './command-output.ts';
 
 export function parseListeners(
   host: CompiledHost,
@@ -56,3 +55,9 @@ export function listenerBlocksAddress(hexadecimal: string, address: string): boo
   const own = address.split('.').map(part => Number(part).toString(16).padStart(2, '0').toUpperCase());
   return hexadecimal.endsWith(own.reverse().join(''));
 }
+
+/**
+ * Returns the container ids in the cgroup paths of a process. Docker, podman and containerd all put the 64 hex digits
+ * into the path; the rest of the path depends on settings such as Docker's `cgroup-parent`.
+ */
+export const containerIdsInCgroups = (cgroups: string): readonly string[] => cgroups.match(/[0-9a-f]{64}/g) ?? [];

@@ -5,12 +5,12 @@ import {
   type ClusterJson,
   type CompiledHost,
   type ServiceName,
+  TOOL_DATA_FOLDERS,
 } from '#compiler/contract/cluster-json.ts';
-import { TOOL_DATA_FOLDERS } from '#compiler/contract/tool-data.ts';
 import type { DataMove } from '../world/data-moves.ts';
 import type { MachineOperation } from '../world/machine-operations.ts';
 import { stopsService } from '../world/operation.ts';
-import { nodeServicesOf } from '../world/place.ts';
+import { nodeServicesOf } from '../world/placement.ts';
 import { type DeployMarker, type LockOwner, UPGRADE_SWITCHES } from '../world/world.ts';
 import type { SessionRequest } from './frames.ts';
 import moveDataScript from './move-data.sh';

@@ -1,21 +1,20 @@
 import { randomBytes } from 'node:crypto';
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { redactText } from '../safe-text/redact.ts';
-import type { SshConnection } from '../ssh/connect.ts';
+import type { SshConnection } from '../ssh/connection.ts';
 import type { SshCounters } from '../ssh/counters.ts';
-import { shellQuote } from '../ssh/quote.ts';
-import { minifyScript } from '../ssh/short-script.ts';
+import { minifyScript, shellQuote } from '../ssh/shell-text.ts';
 import { operationText } from '../world/operation.ts';
 import type { LockOwner, ObservedMachine } from '../world/world.ts';
 import containersScript from './containers.sh';
 import definitionsScript from './definitions.sh';
-import { operationError, userCommandError } from './failure.ts';
 import filesScript from './files.sh';
 import { FrameChannel, type SessionRequest, type SessionResponse } from './frames.ts';
 import moveDataScript from './move-data.sh';
 import notesScript from './notes.sh';
 import { type CachedMachineFacts, observeArguments, parseObservation } from './observation.ts';
 import observeScript from './observe.sh';
+import { operationError, userCommandError } from './operation-errors.ts';
 import rebootScript from './reboot.sh';
 import {
   type DeployContext,
@@ -71,7 +70,7 @@ const OPERATION_SECONDS = 900;
 /**
  * Starts the shell on the machine, without taking the lock.
  * @throws DeployError with the address, from here and from every method: E_CONNECTION_LOST, E_SSH_TIMEOUT, or the cause
- * of a failed operation (failure.ts)
+ * of a failed operation (operation-errors.ts)
  */
 export async function openMachineSession(
   connection: SshConnection,

@@ -10,7 +10,7 @@ import {
   UPGRADE_SWITCHES,
   type UpgradeSwitches,
 } from '../world/world.ts';
-import { groupLines } from './chunks.ts';
+import { groupLines } from './command-output.ts';
 
 export function parseFeData(text: string): FeData {
   const value = (key: string): string | null => new RegExp(`^${key} ?(.*)$`, 'm').exec(text)?.[1] ?? null;

@@ -1,5 +1,5 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { allServicesOf } from '../world/place.ts';
+import { allServicesOf } from '../world/placement.ts';
 
 /** Why a Docker that answers cannot run the cluster, and what to do about it. */
 interface Unfit {

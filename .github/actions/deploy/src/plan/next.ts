@@ -1,14 +1,5 @@
 import { adoptContainers, refuseMismatchedContainers } from '../rules/adopt.ts';
-import {
-  awaitBackends,
-  awaitFirstHeartbeats,
-  awaitFrontends,
-  awaitRebootedNodes,
-  awaitStartedNodes,
-} from '../rules/await.ts';
 import { readmitAfterFailure, readmitBackends } from '../rules/blacklist.ts';
-import { applyBySql, unlessReleaseChanges } from '../rules/by-sql.ts';
-import { withoutBlockedMachines } from '../rules/held-machines.ts';
 import {
   addBackends,
   addNodes,
@@ -37,9 +28,7 @@ import {
   removeLeftoverContainers,
   replaceLostBackends,
 } from '../rules/leave.ts';
-import { postponeUnfixableDrift, refreshFiles, savePeerLists } from '../rules/live.ts';
 import { giveUpLostDisks, stopBackendWithoutData } from '../rules/lost-disks.ts';
-import { applyMemoryLimits } from '../rules/memory.ts';
 import { copyBackendData, renameOldDataFolders } from '../rules/move-data.ts';
 import { updateBackendAddresses } from '../rules/new-address.ts';
 import { uploadFilesAndPullImages } from '../rules/prepare.ts';
@@ -51,7 +40,7 @@ import {
   startRebootedBackends,
   startRebootedFrontends,
 } from '../rules/reboot.ts';
-import { deployRefusals, repairRefusals, singleMachineProblems } from '../rules/refusals.ts';
+import { deployRefusals, repairRefusals, singleMachineProblems, withoutBlockedMachines } from '../rules/refusals.ts';
 import {
   dropUndeclaredRows,
   refuseRenamedNodes,
@@ -65,9 +54,17 @@ import {
   restartFrontendsBeforeShrinking,
   restartSelectedNodes,
   rollingRestart,
-} from '../rules/roll.ts';
+} from '../rules/rolling-restart.ts';
 import { firstDecision, postpone, type Rule, refuseIfAny } from '../rules/rule.ts';
-import { startBackendsThatAreDown, startFrontendsThatAreDown } from '../rules/start-nodes.ts';
+import {
+  awaitBackends,
+  awaitFirstHeartbeats,
+  awaitFrontends,
+  awaitRebootedNodes,
+  awaitStartedNodes,
+  startBackendsThatAreDown,
+  startFrontendsThatAreDown,
+} from '../rules/start-nodes.ts';
 import { awaitProxies, awaitTools, refreshToolMachines, removeTools, startTools } from '../rules/tools.ts';
 import {
   createImageAfterDowngrade,
@@ -77,8 +74,16 @@ import {
   saveUpgradeSwitches,
   suspendBalancing,
 } from '../rules/upgrade.ts';
+import {
+  applyBySql,
+  applyMemoryLimits,
+  postponeUnfixableDrift,
+  refreshFiles,
+  savePeerLists,
+  unlessReleaseChanges,
+} from '../rules/without-restart.ts';
 import type { Intent } from '../verbs.ts';
-import type { ClusterView } from '../world/situation.ts';
+import type { ClusterView } from '../world/cluster-view.ts';
 import type { PlannerDecision } from '../world/step.ts';
 
 /**

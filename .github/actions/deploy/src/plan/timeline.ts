@@ -1,4 +1,4 @@
-import { nodeKindOfService } from '#compiler/emit/next-restart.ts';
+import { nodeKindOfService } from '#compiler/emit/kept-digests.ts';
 import type { Operation } from '../world/operation.ts';
 import { RESTART_ACTIONS, type Step, type StepAction } from '../world/step.ts';
 import type { Wave } from './plan.ts';

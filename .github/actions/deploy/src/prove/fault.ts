@@ -1,8 +1,8 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { afterHeartbeats } from '../world/after-heartbeats.ts';
-import { updateFeData, updateMachine, withNewLeader } from '../world/change-world.ts';
-import { missesHeartbeats, newestHeartbeat } from '../world/heartbeat.ts';
+import { updateFeData, updateMachine, withNewLeader } from '../world/build-world.ts';
+import { afterHeartbeats } from '../world/cluster-model.ts';
+import { missesHeartbeats, newestHeartbeat } from '../world/liveness.ts';
 import { withStoppedContainer } from '../world/machine-operations.ts';
 import {
   type BackendRow,

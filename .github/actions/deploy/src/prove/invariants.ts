@@ -1,13 +1,11 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { groupBy } from '../group-by.ts';
-import { afterHeartbeats } from '../world/after-heartbeats.ts';
+import { afterHeartbeats } from '../world/cluster-model.ts';
 import { majority, maxBackendsDown } from '../world/gates.ts';
-import { missesHeartbeats, newestHeartbeat } from '../world/heartbeat.ts';
+import { isTimedOutAnswer, missesHeartbeats, newestHeartbeat } from '../world/liveness.ts';
 import { afterOperation, type Operation, serviceStoppedBy } from '../world/operation.ts';
-import { isTool, placementsOf } from '../world/place.ts';
-import { isTimedOutAnswer } from '../world/slow-answer.ts';
-import type { Step } from '../world/step.ts';
-import { stepTitle } from '../world/step.ts';
+import { isTool, placementsOf } from '../world/placement.ts';
+import { type Step, stepTitle } from '../world/step.ts';
 import {
   type BackendRow,
   type FeData,
@@ -18,11 +16,17 @@ import {
   nodeKey,
   type World,
 } from '../world/world.ts';
-import { blacklistViolations, isBlacklisted, nodesBlacklistedBy } from './blacklisted.ts';
 import type { GroundTruth } from './fault.ts';
-import { earlyRenameViolations, incompleteCopyViolations, unmountedDiskViolations } from './moved-data.ts';
-import { releaseOrderViolations } from './release-order.ts';
-import { liveChangeViolations } from './settled.ts';
+import {
+  blacklistViolations,
+  earlyRenameViolations,
+  incompleteCopyViolations,
+  isBlacklisted,
+  liveChangeViolations,
+  nodesBlacklistedBy,
+  unmountedDiskViolations,
+} from './operation-invariants.ts';
+import { releaseOrderViolations } from './release-invariants.ts';
 
 /** Returns one sentence for each rule that this wave would break; [] if it is safe. The rules hold in every world. */
 export function invariantViolations(desired: ClusterJson, truth: GroundTruth, steps: readonly Step[]): string[] {

@@ -1,6 +1,6 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { sqlEntries } from '../world/by-sql/table.ts';
-import { missesHeartbeats, newestHeartbeat } from '../world/heartbeat.ts';
+import { missesHeartbeats, newestHeartbeat } from '../world/liveness.ts';
 import type { BackendRow, ClusterRows, FrontendRow, ObservedMachine, World } from '../world/world.ts';
 import type { GroundTruth } from './fault.ts';
 

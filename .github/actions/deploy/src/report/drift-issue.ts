@@ -1,7 +1,6 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { groupBy } from '../group-by.ts';
-import { withoutAddress } from './address-in-text.ts';
-import { addressCell } from './address-range.ts';
+import { addressCell, withoutAddress } from './addresses.ts';
 import {
   escapeMarkdown,
   GITHUB_TEXT_LIMIT,

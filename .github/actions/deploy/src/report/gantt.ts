@@ -2,8 +2,7 @@ import { shortIpv6 } from '#compiler/contract/address.ts';
 import type { TimelineBar } from '../plan/timeline.ts';
 import { visibleText } from '../safe-text/visible.ts';
 import { stepTitle } from '../world/step.ts';
-import { padToWidth, textWidth } from './table.ts';
-import { PAGE_WIDTH } from './wrapped.ts';
+import { PAGE_WIDTH, padToWidth, textWidth } from './terminal-text.ts';
 
 /** A larger drawing is unreadable. */
 const MAX_BARS = 60;

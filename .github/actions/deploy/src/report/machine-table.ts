@@ -1,9 +1,7 @@
 import { groupBy } from '../group-by.ts';
 import { visibleText } from '../safe-text/visible.ts';
-import { addressRanges } from './address-range.ts';
-import type { TextStyle } from './colour.ts';
-import { padToWidth, textWidth, truncateToWidth } from './table.ts';
-import { wrapText } from './wrapped.ts';
+import { addressRanges } from './addresses.ts';
+import { padToWidth, type TextStyle, textWidth, truncateToWidth, wrapText } from './terminal-text.ts';
 
 /**
  * The cost of a machine's failure. `outage`: queries fail or may fail, at least for some tables. `loads`: queries go on, and loads

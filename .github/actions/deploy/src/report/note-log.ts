@@ -1,6 +1,7 @@
+import type { Problem } from '../error.ts';
 import { visibleText } from '../safe-text/visible.ts';
-import { type ColourMode, SEVERITY_STYLES, styledText } from './colour.ts';
-import { colonPrefix, type Note, placesText } from './note.ts';
+import { colonPrefix, type Note, placesText, problemNote } from './note.ts';
+import { type ColourMode, SEVERITY_STYLES, styledText } from './terminal-text.ts';
 
 /** Renders a note in full for a log or a terminal: places, code and message, then the detail and the hint. */
 export function noteInLog(note: Note, colour: ColourMode): string {
@@ -13,3 +14,7 @@ export function noteInLog(note: Note, colour: ColourMode): string {
     ...(hint === '' ? [] : [`    ${visibleText(hint)}`]),
   ].join('\n');
 }
+
+/** Renders a problem for a log or a terminal. */
+export const problemText = (problem: Problem, colour: ColourMode = 'never'): string =>
+  noteInLog(problemNote(problem), colour);

@@ -1,11 +1,16 @@
-import { plural } from '#compiler/diagnostics/counted.ts';
 import type { DiagnosticSeverity } from '#compiler/diagnostics/diagnostic.ts';
-import { shortenProblemDetail } from '../diagnose/excerpt.ts';
-import { withoutLogPrefix } from '../diagnose/log-lines.ts';
+import { plural } from '#compiler/diagnostics/wording.ts';
+import { shortenProblemDetail, withoutLogPrefix } from '../diagnose/logs.ts';
 import { visibleText } from '../safe-text/visible.ts';
-import { type ColourMode, SEVERITY_STYLES, styledText } from './colour.ts';
 import { type Note, placedMessage } from './note.ts';
-import { firstLines, wrapBehindPrefix, wrapText } from './wrapped.ts';
+import {
+  type ColourMode,
+  firstLines,
+  SEVERITY_STYLES,
+  styledText,
+  wrapBehindPrefix,
+  wrapText,
+} from './terminal-text.ts';
 
 const MARKS: Record<DiagnosticSeverity, string> = { error: '✗', warning: '!', notice: '·' };
 

@@ -3,9 +3,7 @@ import type { Diagnosis } from '../diagnose/diagnosis.ts';
 import type { Problem } from '../error.ts';
 import { groupBy } from '../group-by.ts';
 import type { Deviation, DeviationKind } from '../verify/deviation.ts';
-import { indexOfAddress } from './address-in-text.ts';
-import { addressRangeText } from './address-range.ts';
-import { keyWithoutHost, withOtherHosts } from './same-problems.ts';
+import { addressRangeText, indexOfAddress, withoutAddress } from './addresses.ts';
 
 /**
  * Something that a person has to know, and what to do about it. Problems, deviations, diagnoses and the like become
@@ -98,3 +96,28 @@ export const placedMessage = (note: Note): string => `${colonPrefix(placesText(n
 /** Returns the parts that are not null, each with a colon behind it: `10.0.0.11: observe: `. */
 export const colonPrefix = (...parts: readonly (string | null)[]): string =>
   parts.map(part => (part === null ? '' : `${part}: `)).join('');
+
+/**
+ * Joins sentences that differ only in the machine's address: `… on 10.0.0.11 … The same on 10.0.0.12–13.`
+ * @param addresses of all machines
+ */
+export function mergeSentences(texts: readonly string[], addresses: ReadonlySet<string>): string[] {
+  const told = texts.map(text => ({ text, host: firstAddress(text, addresses) }));
+  return [...groupBy(told, ({ text, host }) => keyWithoutHost(text, host)).values()].map(([{ text }, ...others]) => {
+    const hosts = others.flatMap(({ host }) => host ?? []);
+    return withOtherHosts(text, hosts);
+  });
+}
+
+/** Adds the other machines, if there are any, to a sentence about the first one. */
+const withOtherHosts = (text: string, others: readonly string[]): string =>
+  others.length === 0 ? text : `${text} The same on ${addressRangeText(others)}.`;
+
+/** Returns a key that texts share if they differ only in their host. No text without a host has the same key. */
+const keyWithoutHost = (text: string, host: string | null): string =>
+  host === null ? text : `${withoutAddress(text, host)}\0`;
+
+function firstAddress(text: string, addresses: ReadonlySet<string>): string | null {
+  const named = [...addresses].filter(address => indexOfAddress(text, address) >= 0);
+  return named.sort((a, b) => indexOfAddress(text, a) - indexOfAddress(text, b))[0] ?? null;
+}

@@ -1,14 +1,16 @@
 import { compareAddresses } from '#compiler/contract/address.ts';
-import { plural } from '#compiler/diagnostics/counted.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
 import { groupBy } from '../group-by.ts';
 import type { WaveImpact } from '../plan/impact.ts';
-import { isTool } from '../world/place.ts';
-import type { StepAction } from '../world/step.ts';
-import { impactClauses } from './impact-text.ts';
-import type { WaveReport } from './run-report.ts';
+import { expectedSeconds } from '../plan/timeline.ts';
+import { isTool } from '../world/placement.ts';
+import { type Step, type StepAction, stepTitle } from '../world/step.ts';
+import { addressCell } from './addresses.ts';
+import { escapeMarkdown, markdownHeader, markdownRow, NO_SECTION, type PageSection } from './markdown.ts';
+import type { PlannedStep, StepOutcome, StepReport, WaveReport } from './run-report.ts';
 
 /** Consecutive waves that do the same to different nodes, shown to people as one. */
-export interface PlanPhase {
+interface PlanPhase {
   /** `restart 30 BEs, one at a time`, or the step's own title if there is only one. */
   readonly title: string;
   readonly hosts: readonly string[];
@@ -130,3 +132,96 @@ function remainingCapacity(waves: readonly WaveReport[]): string[] {
 
 const spareNodes = ({ quorum, replicas }: WaveImpact): number =>
   Math.min(quorum === null ? 99 : quorum.up - quorum.needed, replicas?.left ?? 99);
+
+/** Returns a step as people read it in a plan. */
+export function plannedStep(step: Pick<Step, 'action' | 'host' | 'service' | 'reason' | 'operations'>): PlannedStep {
+  const { action, host, service, reason } = step;
+  return { title: stepTitle(step), action, host, service, reason, seconds: expectedSeconds(step) };
+}
+
+const MAX_NAMED_NODES = 4;
+
+/** Returns the nodes that are down during a wave and what remains, one clause each; [] if no node is down. */
+export function impactClauses(impact: WaveImpact | null): string[] {
+  if (impact === null || impact.down.length === 0) return [];
+  const { down, quorum, replicas, next_failure } = impact;
+  const fe = down.some(node => node.endsWith('/starrocks-fe'));
+  return [
+    abbreviateList(down, MAX_NAMED_NODES),
+    ...(fe && quorum !== null ? [`${quorum.up} of ${quorum.all} followers up, ${quorum.needed} needed`] : []),
+    ...(replicas !== null && replicas.away > 0
+      ? [`${plural(replicas.away, 'BE')} away, ${replicas.left} of ${replicas.all} replicas left`]
+      : []),
+    ...(next_failure === null ? [] : [next_failure]),
+  ];
+}
+
+/** Returns what clients notice of a whole plan, one sentence each; [] if they notice nothing. */
+export const clientEffectSentences = (waves: readonly Pick<WaveReport, 'impact'>[]): string[] => [
+  ...new Set(waves.flatMap(({ impact }) => impact?.clients ?? [])),
+];
+
+/**
+ * Returns the phases of a plan in order, with the nodes and what stays available.
+ * @param steps outcomes of the steps; [] for a plan that has not run
+ */
+export function phaseTable(waves: readonly WaveReport[], steps: readonly StepReport[] = []): PageSection {
+  const all = planPhases(waves);
+  if (all.length === 0) return NO_SECTION;
+  const outcomes = new Map(steps.filter(({ outcome }) => outcome !== 'planned').map(one => [one.title, one.outcome]));
+  const last = outcomes.size === 0 ? 'Takes about' : 'Outcome';
+  return {
+    rank: 4,
+    lines: 'phases',
+    before: ['### In this order', '', ...markdownHeader(['#', 'What', 'Machines', 'Still available', last])],
+    body: all.map((phase, at) =>
+      markdownRow([
+        String(at + 1),
+        whatCell(phase),
+        addressCell(phase.hosts),
+        phase.remaining.map(escapeMarkdown).join('<br>'),
+        outcomes.size === 0 ? durationCell(phase.seconds) : outcomeCell(phase, outcomes),
+      ]),
+    ),
+    after: ['', ...(outcomes.size === 0 ? [UPLOAD_NOTICE, '', ...clientEffectLines(waves)] : [])],
+  };
+}
+
+const UPLOAD_NOTICE =
+  'First, the deploy uploads files and pulls images on every machine: if that fails, no node is touched. Nodes with much data take longer.';
+
+function clientEffectLines(waves: readonly WaveReport[]): string[] {
+  const noticed = clientEffectSentences(waves).map(one => `- ${escapeMarkdown(one)}`);
+  return noticed.length === 0 ? [] : ['Clients notice this:', '', ...noticed, ''];
+}
+
+function whatCell({ title: what, reasons, before, afterwards }: PlanPhase): string {
+  const small = (label: string, titles: readonly string[]): string[] =>
+    titles.length === 0 ? [] : [`<sub>${label}: ${titles.map(escapeMarkdown).join('; ')}</sub>`];
+  const why = `${reasons.slice(0, MAX_REASONS).map(escapeMarkdown).join('; ')}${reasons.length > MAX_REASONS ? ' …' : ''}`;
+  return [`**${escapeMarkdown(what)}**`, why, ...small('first', before), ...small('afterwards', afterwards)].join(
+    '<br>',
+  );
+}
+
+const MAX_REASONS = 3;
+
+function durationCell(seconds: number | null): string {
+  if (seconds === null) return 'may take days';
+  return seconds < 90 ? `${seconds}&nbsp;s` : `${Math.round(seconds / 60)}&nbsp;min`;
+}
+
+const OUTCOME_LABELS: readonly (readonly [StepOutcome, string])[] = [
+  ['done', '✅&nbsp;done'],
+  ['failed', '❌&nbsp;failed'],
+  ['running', '⏳&nbsp;running'],
+  ['not-begun', '⏹️&nbsp;not&nbsp;begun'],
+];
+
+/** Returns `✅ done`, or a count for each outcome if the nodes differ. */
+function outcomeCell({ steps }: PlanPhase, outcomes: ReadonlyMap<string, StepOutcome>): string {
+  const count = (outcome: StepOutcome) =>
+    steps.filter(title => (outcomes.get(title) ?? 'not-begun') === outcome).length;
+  const found = OUTCOME_LABELS.filter(([outcome]) => count(outcome) > 0);
+  return found.map(([outcome, word]) => (found.length === 1 ? word : `${word}:&nbsp;${count(outcome)}`)).join('<br>');
+}

@@ -1,6 +1,5 @@
 import { visibleText } from '../safe-text/visible.ts';
-import { type ColourMode, styledText } from './colour.ts';
-import { padToWidth, textWidth, truncateToWidth } from './table.ts';
+import { type ColourMode, padToWidth, styledText, textWidth, truncateToWidth } from './terminal-text.ts';
 import { durationText } from './verdict.ts';
 
 /** A host starts a task. `doing` is '' when the host has finished. */

@@ -6,7 +6,7 @@ import type { TimelineBar } from '../plan/timeline.ts';
 import type { Verb } from '../verbs.ts';
 import type { Deviation } from '../verify/deviation.ts';
 import type { ClientInterruption } from '../verify/interruption.ts';
-import type { ExpectedRowChanges } from '../world/row-contract.ts';
+import type { ExpectedRowChanges } from '../world/rows.ts';
 import type { Step } from '../world/step.ts';
 import type { MachineState } from './machine-table.ts';
 
@@ -182,3 +182,5 @@ export interface AuditRecord {
   readonly before: { readonly frontends: Rows; readonly backends: Rows };
   readonly after: { readonly frontends: Rows; readonly backends: Rows };
 }
+
+export const reportJson = (data: RunReport | AuditRecord): string => `${JSON.stringify(data, null, 2)}\n`;

@@ -1,11 +1,9 @@
-import { capitalize } from '#compiler/diagnostics/capital.ts';
-import { abbreviateList, plural } from '#compiler/diagnostics/counted.ts';
+import { abbreviateList, capitalize, plural } from '#compiler/diagnostics/wording.ts';
 import { causeText } from '../diagnose/diagnosis.ts';
 import type { Problem } from '../error.ts';
 import { VERBS } from '../verbs.ts';
 import { isLateBackup } from '../verify/backups.ts';
-import { indexOfAddress } from './address-in-text.ts';
-import { addressRangeText } from './address-range.ts';
+import { addressRangeText, indexOfAddress } from './addresses.ts';
 import { isLeaderUnknown, type MachineState, nodeCounts } from './machine-table.ts';
 import { deviationNote, placesText } from './note.ts';
 import type { HostOutcome, RunOutcome, RunReport } from './run-report.ts';

@@ -1,8 +1,7 @@
 import { compareAddresses, hostFolder } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
-import { readCompiledHost } from '#compiler/contract/read-host.ts';
-import { hasNoNodes, isTool, nodeServicesOf } from '../world/place.ts';
+import { readClusterJson, readCompiledHost } from '#compiler/contract/read-cluster-json.ts';
+import { hasNoNodes, isTool, nodeServicesOf } from '../world/placement.ts';
 import type { World } from '../world/world.ts';
 import { clusterJsonAt, commitsChanging } from './git-history.ts';
 

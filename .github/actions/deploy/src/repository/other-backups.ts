@@ -1,7 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../error.ts';
 import type { Env } from '../github/client.ts';
-import { secretValue } from './secret-value.ts';
+import { secretValue } from './secrets.ts';
 
 /** The location and the keys of another cluster's backups. */
 export interface OtherClusterBackups {

@@ -1,6 +1,6 @@
 import { splitHostFilePath } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { readCompiledHost } from '#compiler/contract/read-host.ts';
+import { readCompiledHost } from '#compiler/contract/read-cluster-json.ts';
 import { clusterJsonAt, gitOutput, gitPathInGenerated, MAX_HISTORY_COMMITS } from './git-history.ts';
 
 /** After this long, nobody would switch a removed machine on again without checking what is on it. */

@@ -1,9 +1,7 @@
-import { describeDefinitionChanges } from '../world/changed-definitions.ts';
-import { describeFileChanges, isKeyValueFile } from '../world/changed-settings.ts';
-import { findLiveChanges, type MachineFileReader } from '../world/live-changes.ts';
-import { findMemoryChanges } from '../world/memory-changes.ts';
+import { describeDefinitionChanges, describeFileChanges, isKeyValueFile } from '../world/describe-changes.ts';
+import { findLiveChanges, findMemoryChanges, type MachineFileReader } from '../world/live-changes.ts';
 import { containerAt, nodeKey, type World } from '../world/world.ts';
-import type { DesiredState } from './desired.ts';
+import type { DesiredState } from './desired-state.ts';
 
 /** Returns lookups for the text of each file: as this deploy wants it, and as the machine has it now. */
 export function wantedAndCurrentTexts(

@@ -1,10 +1,10 @@
 import { createTwoFilesPatch, OMIT_HEADERS } from 'diff';
 import { hostFolder, splitHostFilePath, syntheticHostName } from '#compiler/contract/address.ts';
-import { jsonField } from '#compiler/contract/any-json.ts';
 import { parseJson } from '#compiler/contract/read-cluster-json.ts';
+import { jsonField } from '#compiler/contract/unchecked-json.ts';
 import { DIGESTS_FILE } from '#compiler/emit/kept-digests.ts';
-import { MONITORING_PATHS } from '#compiler/monitoring/paths.ts';
-import { describeFileChanges, isKeyValueFile } from '../world/changed-settings.ts';
+import { MONITORING_PATHS } from '#compiler/monitoring/standalone-files.ts';
+import { describeFileChanges, isKeyValueFile } from '../world/describe-changes.ts';
 
 /** A change in generated/, and all machines that have it. */
 export interface FileChange {

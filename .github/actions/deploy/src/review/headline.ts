@@ -1,16 +1,16 @@
-import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { abbreviateList, plural } from '#compiler/diagnostics/counted.ts';
+import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
+import { expectedSeconds } from '../plan/timeline.ts';
 import { upgradeWarnings, versionChange } from '../rules/upgrade.ts';
+import { roughDuration } from '../verify/time-span.ts';
 import { sqlEntries } from '../world/by-sql/table.ts';
+import { type ClusterView, neverRan, readOnlyView } from '../world/cluster-view.ts';
 import { hasNewAddress } from '../world/moved-machines.ts';
-import { isProxy, isTool } from '../world/place.ts';
+import { isProxy, isTool } from '../world/placement.ts';
 import { groupDrift } from '../world/setting-drift.ts';
-import { type ClusterView, neverRan, readOnlyView } from '../world/situation.ts';
 import { describeOutages, RESTART_ACTIONS, type Step, type StepAction, stoppedNodes } from '../world/step.ts';
-import type { World } from '../world/world.ts';
-import { describeDataFolders } from './data-folders.ts';
+import type { ObservedMachine, World } from '../world/world.ts';
 import { type HostRow, hostRows } from './host-rows.ts';
-import { dataMoveClauses } from './moved-data.ts';
 
 const SHOWN = 3;
 
@@ -221,3 +221,59 @@ function reasonOf(steps: readonly Step[]): string {
 }
 
 const listed = (names: readonly string[]): string => abbreviateList([...new Set(names)], SHOWN);
+
+/**
+ * Returns `moves the data of 3 BEs to /data1/be, one at a time, about 40 min`; [] if no data moves.
+ * @param nodesOf counts the nodes of steps: `3 BEs`
+ */
+function dataMoveClauses(steps: readonly Step[], nodesOf: (steps: readonly Step[]) => string): string[] {
+  const moves = steps.flatMap(step =>
+    step.operations.flatMap(one => (one.kind === 'moveData' ? [{ step, folders: one.folders }] : [])),
+  );
+  if (moves.length === 0) return [];
+  const moving = moves.map(({ step }) => step);
+  const seconds = [...steps.filter(({ action }) => action === 'copy'), ...moving]
+    .map(expectedSeconds)
+    .reduce((sum, one) => sum + one, 0);
+  const [folder, ...others] = new Set(moves.flatMap(({ folders }) => folders.map(({ to }) => to)));
+  const where = others.length === 0 ? folder : `${folder} and ${others.length} more`;
+  // Without the size of the data, nobody knows how long its copy takes.
+  const isKnown = steps.some(step => step.operations.some(one => one.kind === 'copyData' && (one.bytes ?? 0) > 0));
+  return [
+    `moves the data of ${nodesOf(moving)} to ${where}${moves.length === 1 ? '' : ', one at a time'}${isKnown ? `, about ${roughDuration(seconds)}` : ''}`,
+  ];
+}
+
+const SHOWN_FOLDERS = 3;
+const GB = 1e9;
+
+/** Describes the data folders, their disks, and the least free space; [] if there are only compute nodes. */
+export function describeDataFolders(
+  hosts: readonly CompiledHost[],
+  machineAt: (address: string) => ObservedMachine | undefined,
+): string[] {
+  const storing = hosts.flatMap(storageOf);
+  if (storing.length === 0) return [];
+  const disks = storing.flatMap(
+    ({ address, path }) => machineAt(address)?.disks.find(disk => disk.path === path) ?? [],
+  );
+  const folders = [...new Set(storing.map(({ folder }) => folder))];
+  const mounts = new Set(disks.flatMap(({ mount }) => mount ?? []));
+  const where = [...mounts].map(mount => (mount === '/' ? 'the root disk' : `the disk of ${mount}`));
+  const on = where.length === 0 ? '' : `, on ${abbreviateList(where, SHOWN_FOLDERS)}`;
+  const room =
+    disks.length === 0 ? '' : ` (${Math.floor(Math.min(...disks.map(({ free }) => free)) / GB)} GB free, or more)`;
+  return [
+    `Data goes to ${abbreviateList(folders, SHOWN_FOLDERS)}${on}${room}. Another disk later means a copy of all data.`,
+  ];
+}
+
+const storageOf = ({ address, deploy_dir, be }: CompiledHost) =>
+  be
+    .flatMap(({ index, folders }) => (index === 'cn' ? [] : folders))
+    .filter(({ use }) => use === 'storage')
+    .map(({ host: path }) => ({
+      address,
+      path,
+      folder: path.startsWith(`${deploy_dir}/`) ? `${deploy_dir}/data` : path,
+    }));

@@ -1,25 +1,33 @@
 import { hostFolder } from '#compiler/contract/address.ts';
-import { plural } from '#compiler/diagnostics/counted.ts';
-import { DIGESTS_FILE, parseDigestsFile } from '#compiler/emit/kept-digests.ts';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { plural } from '#compiler/diagnostics/wording.ts';
+import { containerChangesSince, DIGESTS_FILE, parseDigestsFile } from '#compiler/emit/kept-digests.ts';
 import type { Problem } from '../error.ts';
 import { type WaveImpact, waveImpacts } from '../plan/impact.ts';
 import { makePlan } from '../plan/plan.ts';
 import { planTimeline, type TimelineBar } from '../plan/timeline.ts';
-import { describeDefinitionChanges } from '../world/changed-definitions.ts';
-import { findLiveChanges } from '../world/live-changes.ts';
-import { findMemoryChanges, memoryLimitInEnv } from '../world/memory-changes.ts';
-import { type ExpectedRowChanges, expectedRowChanges } from '../world/row-contract.ts';
-import { FULL_DEPLOY } from '../world/situation.ts';
+import { FULL_DEPLOY } from '../world/cluster-view.ts';
+import { describeDefinitionChanges } from '../world/describe-changes.ts';
+import { findLiveChanges, findMemoryChanges, memoryLimitInEnv } from '../world/live-changes.ts';
+import { placementsOf } from '../world/placement.ts';
+import { type ExpectedRowChanges, expectedRowChanges } from '../world/rows.ts';
 import type { Step } from '../world/step.ts';
 import type { World } from '../world/world.ts';
+import { assumedWorld } from './assumed-world.ts';
 import { confChangesByFile, type FileChange, fileChanges } from './file-changes.ts';
 import { describeLeavingHosts, planHeadline, rolloutDangers } from './headline.ts';
 import { type HostRow, hostRows } from './host-rows.ts';
-import { describeChangesAtNextRestart } from './next-restart.ts';
-import { booleanSpellingWarnings } from './read-differently.ts';
 import { type DeploySettingChange, deploySettingChanges } from './setting-changes.ts';
-import type { BaseAndHead } from './sides.ts';
-import { assumedWorld } from './world-of.ts';
+
+/** generated/ before and after a change. */
+export interface BaseAndHead {
+  /** null if there is no cluster yet. */
+  readonly base: ClusterJson | null;
+  readonly head: ClusterJson;
+  /** Content by path below generated/. */
+  readonly baseFiles: ReadonlyMap<string, string>;
+  readonly headFiles: ReadonlyMap<string, string>;
+}
 
 export interface ReviewedWave {
   readonly title: string;
@@ -137,4 +145,61 @@ function dangers(waves: readonly ReviewedWave[], hosts: readonly HostRow[]): str
           `${drained.map(step => `${step.service} on ${step.host}`).join(', ')} will be taken out once their tablets are on other BEs, which may take days.`,
         ];
   return [...describeLeavingHosts(hosts), ...drains];
+}
+
+/**
+ * Describes what an update of this program changes for nodes that it does not restart: `3 BEs take over shorter logs at
+ * their next restart`.
+ * @returns '' if no node waits for anything
+ */
+function describeChangesAtNextRestart({ base, head, baseFiles, headFiles }: BaseAndHead): string {
+  if (base === null) return '';
+  const changes = containerChangesSince(baseFiles);
+  const before = digestsOf(base);
+  const changed = (address: string, path: string): boolean =>
+    withoutComments(baseFiles, address, path) !== withoutComments(headFiles, address, path);
+  const { frontends, backends } = placementsOf(head.hosts);
+  const waiting = [...frontends, ...backends].filter(
+    ({ key, host, service }) =>
+      before.get(key) === service.digest &&
+      host.files.some(file => file.service === service.name && changed(host.address, file.path)),
+  );
+  const parts = (['fe', 'be'] as const).flatMap(kind => {
+    const nodes = waiting.filter(({ service }) => service.kind === kind).length;
+    const brings = changes.filter(change => change.kind === kind).map(change => change.brings);
+    if (nodes === 0 || brings.length === 0) return [];
+    // A longer list would push the end of the sentence off the screen.
+    const what = brings.length > 2 ? plural(brings.length, 'change') : brings.join(' and ');
+    return [`${plural(nodes, kind.toUpperCase())} ${nodes === 1 ? 'takes' : 'take'} over ${what}`];
+  });
+  return parts.length === 0 ? '' : `${parts.join(', ')} at ${waiting.length === 1 ? 'its' : 'their'} next restart`;
+}
+
+const digestsOf = ({ hosts }: ClusterJson): ReadonlyMap<string, string> => {
+  const { frontends, backends } = placementsOf(hosts);
+  return new Map([...frontends, ...backends].map(({ key, service }) => [key, service.digest]));
+};
+
+/** The text of a file without comments and blank lines. */
+const withoutComments = (files: ReadonlyMap<string, string>, address: string, path: string): string =>
+  (files.get(`${hostFolder(address)}/${path}`) ?? '').replace(/^\s*(#.*)?\n/gm, '');
+
+/** Matches a variable in a Compose file whose value YAML reads as a boolean. */
+const BOOLEAN_VARIABLE = /^ +- (\w+)=(True|TRUE|False|FALSE)$/gm;
+
+/**
+ * Returns a sentence that says how to avoid the restart, for each variable that an update reads differently. Releases
+ * before 0.3.0, which wrote no digests.txt, turned `True` into `true`.
+ */
+function booleanSpellingWarnings({ head, baseFiles, headFiles }: BaseAndHead): string[] {
+  if (baseFiles.has(DIGESTS_FILE)) return [];
+  const sentences = head.hosts.flatMap(({ address }) => {
+    const path = `${hostFolder(address)}/docker-compose.yml`;
+    return [...(headFiles.get(path) ?? '').matchAll(BOOLEAN_VARIABLE)].flatMap(([, name, written = '']) => {
+      const before = written.toLowerCase();
+      if (!baseFiles.get(path)?.includes(`- ${name}=${before}\n`)) return [];
+      return `The earlier release read \`${name}: ${written}\` as \`${before}\`. To avoid the restart, write \`${name}: "${before}"\` in cluster.yaml and compile again.`;
+    });
+  });
+  return [...new Set(sentences)];
 }

@@ -1,8 +1,7 @@
 import type { Problem } from '../error.ts';
+import { type ClusterNode, type ClusterView, isSelectedAndReachable } from '../world/cluster-view.ts';
 import { dataFoldersOf } from '../world/data-moves.ts';
-import { declaredAndShownPorts, isComputeService } from '../world/place.ts';
-import type { ClusterNode, ClusterView } from '../world/situation.ts';
-import { isSelectedAndReachable } from '../world/situation.ts';
+import { declaredAndShownPorts, isComputeService } from '../world/placement.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import type { HandMadeContainer } from '../world/world.ts';
 import { nodeStep, refuseIfAny, waveOrNull } from './rule.ts';

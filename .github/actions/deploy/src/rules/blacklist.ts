@@ -1,9 +1,6 @@
-import { abbreviateList } from '#compiler/diagnostics/counted.ts';
+import { abbreviateList } from '#compiler/diagnostics/wording.ts';
 import { FIRST_RELEASE_WITH } from '#compiler/releases/release-table.ts';
 import { blacklistingsOf, blacklistOf, recordedBlacklistFrontends } from '../world/blacklists.ts';
-import { runsReleaseAtLeast } from '../world/graceful-exit.ts';
-import type { Operation } from '../world/operation.ts';
-import { nodeIdentity } from '../world/place.ts';
 import {
   allBackends,
   allFrontends,
@@ -12,7 +9,10 @@ import {
   isComputeNode,
   isNodeUp,
   isSelectedAndReachable,
-} from '../world/situation.ts';
+} from '../world/cluster-view.ts';
+import { runsReleaseAtLeast } from '../world/graceful-exit.ts';
+import type { Operation } from '../world/operation.ts';
+import { nodeIdentity } from '../world/placement.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { nodeKey } from '../world/world.ts';
 import { nodeStep, waveOrNull } from './rule.ts';

@@ -1,10 +1,8 @@
-import { needsBulkCopy } from '../world/data-moves.ts';
-import type { SafetyGate } from '../world/gates.ts';
-import { whyGateFails } from '../world/gates.ts';
-import { nodeStatement, type Operation } from '../world/operation.ts';
-import type { BeNode, ClusterView, FeNode } from '../world/situation.ts';
 import {
   allFrontends,
+  type BeNode,
+  type ClusterView,
+  type FeNode,
   hasLostAllStorage,
   hasLostSomeStorage,
   hasUnfinishedJoin,
@@ -16,11 +14,12 @@ import {
   mayBeJoining,
   peerFrontendsFor,
   roleDiffers,
-} from '../world/situation.ts';
+} from '../world/cluster-view.ts';
+import { needsBulkCopy } from '../world/data-moves.ts';
+import { type SafetyGate, whyGateFails } from '../world/gates.ts';
+import { nodeStatement, type Operation } from '../world/operation.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { hasMetadataOfDroppedFe } from '../world/world.ts';
-import { awaitNodes } from './await.ts';
-import { peerListDifference } from './live.ts';
 import {
   activateOperation,
   addBackendOperation,
@@ -31,8 +30,9 @@ import {
   stopOperation,
   waveOrNull,
 } from './rule.ts';
-import { mustKeepOldRelease, needsJoin, refuseLostContainer } from './start-nodes.ts';
+import { awaitNodes, mustKeepOldRelease, needsJoin, refuseLostContainer } from './start-nodes.ts';
 import { versionDiffers } from './upgrade.ts';
+import { peerListDifference } from './without-restart.ts';
 
 export function moveMetadataAsideStep(node: FeNode, reason: string, gates: readonly SafetyGate[]): Step {
   const aside: Operation = { kind: 'asideMetadata', host: node.host.address, reason };

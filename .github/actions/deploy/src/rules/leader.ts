@@ -1,15 +1,15 @@
 import { storageWriteCheck } from '../world/by-sql/volume.ts';
-import type { SafetyGate } from '../world/gates.ts';
-import { majority, whyGateFails } from '../world/gates.ts';
-import { formerAddress } from '../world/moved-machines.ts';
-import type { ClusterView, FeNode } from '../world/situation.ts';
 import {
+  type ClusterView,
+  type FeNode,
   isContainerRunning,
   isRunningOrRestarting,
   isSelectedAndReachable,
   isUpToDate,
   mayBeJoining,
-} from '../world/situation.ts';
+} from '../world/cluster-view.ts';
+import { majority, type SafetyGate, whyGateFails } from '../world/gates.ts';
+import { formerAddress } from '../world/moved-machines.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { moveMetadataAsideStep } from './join.ts';
 import {

@@ -1,10 +1,6 @@
 import { BE_AWAITED_SECONDS } from '#compiler/contract/cluster-json.ts';
-import { capitalize } from '#compiler/diagnostics/capital.ts';
-import { plural } from '#compiler/diagnostics/counted.ts';
+import { capitalize, plural } from '#compiler/diagnostics/wording.ts';
 import type { Problem } from '../error.ts';
-import { pendingDataMoves } from '../world/data-moves.ts';
-import { describeUnmountedDisks, type SafetyGate, whyAnyGateFails, whyGateFails } from '../world/gates.ts';
-import { gatesOfOperations, type Operation } from '../world/operation.ts';
 import {
   type BeNode,
   type ClusterNode,
@@ -18,7 +14,10 @@ import {
   lostFolders,
   runsWithoutData,
   unhealthyBackends,
-} from '../world/situation.ts';
+} from '../world/cluster-view.ts';
+import { pendingDataMoves } from '../world/data-moves.ts';
+import { describeUnmountedDisks, type SafetyGate, whyAnyGateFails, whyGateFails } from '../world/gates.ts';
+import { gatesOfOperations, type Operation } from '../world/operation.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { outageOfRestart } from './outage.ts';
 import { nodeProblem, nodeStep, stopOperation, waveOrNull } from './rule.ts';

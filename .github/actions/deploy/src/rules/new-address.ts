@@ -1,4 +1,5 @@
 import type { Problem } from '../error.ts';
+import { type ClusterView, isFrontend, isSelectedAndReachable } from '../world/cluster-view.ts';
 import { majority } from '../world/gates.ts';
 import {
   backendsLeftAtAddress,
@@ -9,8 +10,7 @@ import {
   movedNodes,
   possibleFormerRows,
 } from '../world/moved-machines.ts';
-import { renameHostSql, rowEndpoint } from '../world/row.ts';
-import { type ClusterView, isFrontend, isSelectedAndReachable } from '../world/situation.ts';
+import { renameHostSql, rowEndpoint } from '../world/rows.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { nodeProblem, nodeStep, waveOrNull } from './rule.ts';
 

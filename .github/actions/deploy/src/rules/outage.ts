@@ -1,7 +1,4 @@
-import { abbreviateList } from '#compiler/diagnostics/counted.ts';
-import { pendingDataMoves } from '../world/data-moves.ts';
-import { majority, maxBackendsDown, voterRows } from '../world/gates.ts';
-import { memoize } from '../world/memoize.ts';
+import { abbreviateList } from '#compiler/diagnostics/wording.ts';
 import {
   type BeNode,
   type ClusterNode,
@@ -11,7 +8,10 @@ import {
   isComputeNode,
   isFrontend,
   isNodeDown,
-} from '../world/situation.ts';
+} from '../world/cluster-view.ts';
+import { pendingDataMoves } from '../world/data-moves.ts';
+import { majority, maxBackendsDown, voterRows } from '../world/gates.ts';
+import { memoize } from '../world/memoize.ts';
 import { nodeProblem, postpone, type Rule } from './rule.ts';
 
 /*

@@ -1,11 +1,17 @@
 import { groupBy } from '../group-by.ts';
-import type { ClusterNode, ClusterView } from '../world/situation.ts';
-import { isContainerRunning, isSelectedAndReachable, isUpToDate, staleFiles } from '../world/situation.ts';
+import {
+  type ClusterNode,
+  type ClusterView,
+  isContainerRunning,
+  isSelectedAndReachable,
+  isUpToDate,
+  staleFiles,
+} from '../world/cluster-view.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import type { ObservedMachine } from '../world/world.ts';
-import { refreshableFiles } from './live.ts';
 import { machineStep, pullOperation, stageOperation, waveOrNull } from './rule.ts';
 import { keepsOldDefinition } from './upgrade.ts';
+import { refreshableFiles } from './without-restart.ts';
 
 /** Uploads files and pulls images everywhere before the first node stops, so that a failure takes no service down. */
 export function uploadFilesAndPullImages(v: ClusterView): PlannerDecision | null {

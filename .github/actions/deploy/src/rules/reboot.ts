@@ -1,8 +1,5 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
-import { maxBackendsDown, type SafetyGate, voterRows, whyAnyGateFails } from '../world/gates.ts';
-import { withGracefulExit } from '../world/graceful-exit.ts';
-import type { ReachedMachine } from '../world/situation.ts';
 import {
   allBackends,
   allFrontends,
@@ -16,8 +13,11 @@ import {
   isNodeDown,
   isRunningOrRestarting,
   isSelectedAndReachable,
+  type ReachedMachine,
   selectedMachines,
-} from '../world/situation.ts';
+} from '../world/cluster-view.ts';
+import { maxBackendsDown, type SafetyGate, voterRows, whyAnyGateFails } from '../world/gates.ts';
+import { withGracefulExit } from '../world/graceful-exit.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { blacklistOperations } from './blacklist.ts';
 import { dataMissingProblem } from './lost-disks.ts';

@@ -1,37 +1,39 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { HAS_ROOT_RIGHTS, NOT_IN_OTHER_CLUSTER } from '../conditions/access.ts';
+import { HAS_ROOT_RIGHTS, lacksRoot, NOT_IN_OTHER_CLUSTER } from '../conditions/access.ts';
+import { MACHINE_CONDITIONS } from '../conditions/all-conditions.ts';
 import { CLOCK_AGREES } from '../conditions/clock.ts';
 import { type Condition, evaluateCondition, type MachineTask, refusalsOfResults } from '../conditions/condition.ts';
-import { MACHINE_CONDITIONS } from '../conditions/conditions.ts';
 import { DOCKER_WORKS } from '../conditions/docker.ts';
 import type { Problem } from '../error.ts';
-import { foldersMovedByHand } from '../world/data-moves.ts';
-import { majority } from '../world/gates.ts';
-import { memoize } from '../world/memoize.ts';
-import { lacksRoot } from '../world/not-root.ts';
-import { hasNoNodes, isTool, nodeServicesOf } from '../world/place.ts';
-import { machineAddressOfRow } from '../world/renamed.ts';
-import { renameHostSql } from '../world/row.ts';
-import type { ClusterNode, ClusterView, ReachedMachine } from '../world/situation.ts';
 import {
+  buildView,
+  type ClusterNode,
+  type ClusterView,
   clusterIdOf,
   dataFitsCluster,
   isContainerHealthy,
   isContainerRunning,
   isRunningOrRestarting,
   isUpToDate,
+  type ReachedMachine,
   runsWithoutData,
   selectedMachines,
+  selectsHost,
   staleFiles,
-} from '../world/situation.ts';
+} from '../world/cluster-view.ts';
+import { foldersMovedByHand } from '../world/data-moves.ts';
+import { majority } from '../world/gates.ts';
+import { machineAddressOfRow } from '../world/host-names.ts';
+import { memoize } from '../world/memoize.ts';
+import { hasNoNodes, isTool, nodeServicesOf } from '../world/placement.ts';
+import { renameHostSql } from '../world/rows.ts';
 import { asFailure, type PostponedChange } from '../world/step.ts';
 import { answeredByForeignFe, markerOfOtherCluster, undeclaredRows } from '../world/strangers.ts';
 import type { ObservedMachine, World } from '../world/world.ts';
-import { unmovableDataProblems } from './data-that-stays.ts';
 import { dataMissingProblem, lostDataProblems, lostStorageProblems } from './lost-disks.ts';
+import { unmovableDataProblems } from './move-data.ts';
 import { addressChangeProblems } from './new-address.ts';
 import { planProblem } from './rule.ts';
-import { storageMismatchProblems } from './shared-data.ts';
 import { versionChange, versionProblems } from './upgrade.ts';
 
 /** @param chosen `selectedMachines` of the view */
@@ -312,3 +314,42 @@ const DEPLOY_CHECKS: readonly Refusal[] = [
   lostDataProblems,
   storageMismatchProblems,
 ];
+
+/** Returns the view in which machines with a problem of their own are not selected, so that a deploy skips them. */
+export const withoutBlockedMachines = memoize((v: ClusterView): ClusterView => {
+  const held = new Set(singleMachineProblems(v).map(({ host }) => host));
+  if (held.size === 0) return v;
+  const { desired, world, request, memory } = v;
+  const all = [...desired.hosts, ...world.leaving].map(({ address }) => address);
+  const hosts = all.filter(address => !held.has(address) && selectsHost(request, address));
+  return buildView({ desired, world, memory, request: { ...request, hosts: new Set(hosts) } });
+});
+
+/** An FE exits if its mode is not that of its metadata, and tables stay where they were created. */
+function storageMismatchProblems(v: ClusterView): readonly Problem[] {
+  const wanted = v.desired.shared_data;
+  const founded = v.frontends.find(({ machine }) => machine?.fe.meta === 'whole');
+  const isShared = founded?.machine?.fe.shared_data === true;
+  if (founded !== undefined && isShared !== (wanted !== undefined)) {
+    return [
+      planProblem(
+        'E_OTHER_STORAGE',
+        founded.host.address,
+        isShared
+          ? 'The cluster keeps its data on object storage, but cluster.yaml has no `shared_data`.'
+          : 'The cluster keeps its data on BEs, but cluster.yaml has `shared_data`.',
+        `${isShared ? 'Put `shared_data` back' : 'Delete `shared_data`'}. A cluster cannot change this: found a new one on other machines, and copy the tables.`,
+      ),
+    ];
+  }
+  const there = v.rows?.volume;
+  if (wanted === undefined || there == null || there.location === wanted.location) return [];
+  return [
+    planProblem(
+      'E_OTHER_STORAGE',
+      null,
+      `The cluster keeps its data in ${there.location}, but cluster.yaml says ${wanted.location}.`,
+      'Put the old location back: a deploy moves no data between buckets. For another one, found a new cluster, and copy the tables.',
+    ),
+  ];
+}

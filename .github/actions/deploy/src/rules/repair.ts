@@ -1,17 +1,20 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
-import { type SafetyGate, voterRows, votesNeededForDrop, whyGateFails } from '../world/gates.ts';
-import { machineAddressOfRow, renamedRows } from '../world/renamed.ts';
-import { rowEndpoint } from '../world/row.ts';
-import type { BeNode, ClusterNode, ClusterView, FeNode } from '../world/situation.ts';
 import {
+  type BeNode,
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
   isComputeNode,
   isContainerRunning,
   isNodeDown,
   isSelectedAndReachable,
   selectsHost,
   selectsService,
-} from '../world/situation.ts';
+} from '../world/cluster-view.ts';
+import { type SafetyGate, voterRows, votesNeededForDrop, whyGateFails } from '../world/gates.ts';
+import { machineAddressOfRow, renamedRows } from '../world/host-names.ts';
+import { rowEndpoint } from '../world/rows.ts';
 import type { SqlStatement } from '../world/sql-operations.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import type { BackendRow, FrontendRow } from '../world/world.ts';

@@ -1,22 +1,25 @@
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { reasonsToRestart } from '#compiler/emit/next-restart.ts';
+import { reasonsToRestart } from '#compiler/emit/kept-digests.ts';
 import { renderSize } from '#compiler/rules/size.ts';
 import type { Problem } from '../error.ts';
 import { blacklistingsOf, unreadBlacklists } from '../world/blacklists.ts';
-import { type DataMove, pendingDataMoves } from '../world/data-moves.ts';
-import type { SafetyGate } from '../world/gates.ts';
-import { gatesOfOperations, nodeStatement, type Operation } from '../world/operation.ts';
-import { undeclaredStorageFolders } from '../world/place.ts';
-import type { BeNode, ClusterNode, ClusterView, FeNode } from '../world/situation.ts';
 import {
+  type BeNode,
   blacklistedBackends,
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
   hasLostData,
   isComputeNode,
   isContainerRunning,
   isNodeUp,
   staleFiles,
   unhealthyTabletBaseline,
-} from '../world/situation.ts';
+} from '../world/cluster-view.ts';
+import { type DataMove, pendingDataMoves } from '../world/data-moves.ts';
+import type { SafetyGate } from '../world/gates.ts';
+import { gatesOfOperations, nodeStatement, type Operation } from '../world/operation.ts';
+import { undeclaredStorageFolders } from '../world/placement.ts';
 import type { PlannerDecision, PostponedChange, Step } from '../world/step.ts';
 import type { Container, MemoryChange } from '../world/world.ts';
 

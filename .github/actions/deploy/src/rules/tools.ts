@@ -1,17 +1,21 @@
-import type { CompiledHost, ServiceName, ToolName, ToolService } from '#compiler/contract/cluster-json.ts';
-import { TOOL_DATA_FOLDERS } from '#compiler/contract/tool-data.ts';
-import type { Operation } from '../world/operation.ts';
-import { hasNoNodes, isProxy, isTool, KEEPALIVED, placementsOf } from '../world/place.ts';
+import {
+  type CompiledHost,
+  type ServiceName,
+  TOOL_DATA_FOLDERS,
+  type ToolName,
+  type ToolService,
+} from '#compiler/contract/cluster-json.ts';
 import {
   type ClusterView,
   isRunningOrRestarting,
   selectsHost,
   selectsService,
   staleFiles,
-} from '../world/situation.ts';
+} from '../world/cluster-view.ts';
+import type { Operation } from '../world/operation.ts';
+import { hasNoNodes, isProxy, isTool, KEEPALIVED, placementsOf } from '../world/placement.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { type Container, nodeAnswers, nodeKey, type ObservedMachine } from '../world/world.ts';
-import { refreshStep } from './live.ts';
 import {
   activateOperation,
   nodeStep,
@@ -20,6 +24,7 @@ import {
   stageOperation,
   stopOperation,
 } from './rule.ts';
+import { refreshStep } from './without-restart.ts';
 
 /*
  * These rules manage HAProxy, keepalived, Prometheus, Alertmanager and Grafana, and the files of machines without

@@ -1,13 +1,11 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { downgradeWarning } from '#compiler/releases/advice.ts';
-import { compareReleases, seriesOf } from '#compiler/releases/order.ts';
-import { requiredDetour } from '#compiler/releases/path.ts';
+import { compareReleases, seriesOf } from '#compiler/releases/compare.ts';
+import { downgradeWarning, requiredDetour } from '#compiler/releases/upgrade-path.ts';
 import type { Problem } from '../error.ts';
-import { foldersMovedByHand, pendingDataMoves } from '../world/data-moves.ts';
-import { memoize } from '../world/memoize.ts';
-import type { Operation } from '../world/operation.ts';
-import type { ClusterNode, ClusterView, FeNode } from '../world/situation.ts';
 import {
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
   isComputeNode,
   isContainerRunning,
   isNodeUp,
@@ -19,7 +17,10 @@ import {
   roleDiffers,
   unhealthyTabletBaseline,
   unhealthyTabletsAtRunStart,
-} from '../world/situation.ts';
+} from '../world/cluster-view.ts';
+import { foldersMovedByHand, pendingDataMoves } from '../world/data-moves.ts';
+import { memoize } from '../world/memoize.ts';
+import type { Operation } from '../world/operation.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { sameSwitches, type UpgradeSwitches, type World } from '../world/world.ts';
 import { nodesHeldByOutage, OUTAGE_HINT } from './outage.ts';

@@ -1,19 +1,18 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { plural } from '#compiler/diagnostics/counted.ts';
-import { BE_STOP_SECONDS } from '#compiler/emit/stop-time.ts';
+import { plural } from '#compiler/diagnostics/wording.ts';
+import { BE_STOP_SECONDS } from '#compiler/emit/conf.ts';
 import type { Plan } from '../plan/plan.ts';
-import { buildView, type ClusterView, initialRunMemory, type RunRequest } from '../world/situation.ts';
+import { addressRangeText } from '../report/addresses.ts';
+import { buildView, type ClusterView, initialRunMemory, type RunRequest } from '../world/cluster-view.ts';
 import type { Step } from '../world/step.ts';
 import type { World } from '../world/world.ts';
-import { JobWaits } from './await-jobs.ts';
-import { waitForTabletRepairs } from './await-repairs.ts';
 import type { StepRecord } from './contract.ts';
 import { type ConvergeResult, converge } from './converge.ts';
 import type { ClusterMachines } from './fleet.ts';
-import { oldDataNotes } from './old-data.ts';
-import { type SimulatedClients, startSimulatedClients } from './play-clients.ts';
+import { JobWaits } from './job-waits.ts';
 import type { RunOptions } from './run-state.ts';
-import { TabletWatch } from './tablet-watch.ts';
+import { type SimulatedClients, startSimulatedClients } from './simulate-clients.ts';
+import { TabletWatch, waitForTabletRepairs } from './tablet-waits.ts';
 
 interface Applied extends ConvergeResult {
   readonly waiting: NonNullable<ConvergeResult['waiting']>;
@@ -91,3 +90,19 @@ const samePasswordNotes = ({ user }: ClusterJson, records: readonly StepRecord[]
   records.some(({ step, outcome }) => step.action === 'user' && outcome === 'done')
     ? [`${user} and root have the same password. Give ${user} one of its own: \`npm run password\`.`]
     : [];
+
+/** Returns notes on where the old data of moved nodes remains, and how to delete it. This program never deletes it. */
+function oldDataNotes(records: readonly StepRecord[]): string[] {
+  const hosts = new Map<string, string[]>();
+  for (const { step, outcome } of records) {
+    for (const operation of outcome === 'done' ? step.operations : []) {
+      if (operation.kind !== 'leaveData') continue;
+      const command = `rm -rf ${operation.copies.map(({ aside }) => aside).join(' ')}`;
+      hosts.set(command, [...(hosts.get(command) ?? []), operation.host]);
+    }
+  }
+  return [...hosts].map(
+    ([command, on]) =>
+      `The old data stays on ${addressRangeText(on)}, and nothing uses it. When you no longer want it, delete it there: \`${command}\`.`,
+  );
+}

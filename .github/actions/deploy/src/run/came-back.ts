@@ -2,7 +2,7 @@ import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { withDeadline } from '../deadline.ts';
 import { DeployError } from '../error.ts';
 import { findRemovedHosts } from '../repository/removed-hosts.ts';
-import { execOnce } from '../ssh/reach.ts';
+import { execOnce } from '../ssh/connection-pool.ts';
 import { reachedMachines, type World } from '../world/world.ts';
 import type { RunOptions } from './run-state.ts';
 

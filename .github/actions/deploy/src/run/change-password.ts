@@ -2,25 +2,24 @@ import { DeployError, type Problem } from '../error.ts';
 import type { Env } from '../github/client.ts';
 import { auditRecord } from '../report/audit-record.ts';
 import type { HostReport, RunReport } from '../report/run-report.ts';
-import { readDesiredState } from '../repository/desired.ts';
-import { secretValue } from '../repository/secret-value.ts';
+import { readDesiredState } from '../repository/desired-state.ts';
+import { secretValue } from '../repository/secrets.ts';
 import { redactData } from '../safe-text/redact.ts';
 import { type FeQueryOptions, type MachineRoute, observeCluster, sqlAccessTo } from '../starrocks/cluster-state.ts';
-import { RETRY_AGAIN, type RetryPolicy, withRetries } from '../starrocks/patience.ts';
 import { findPassword, type PasswordChange, passwordWeakness, replacePassword } from '../starrocks/replace-password.ts';
-import { ROOT_USER } from '../world/place.ts';
+import { RETRY_AGAIN, type RetryPolicy, withRetries } from '../starrocks/retry.ts';
+import { ROOT_USER } from '../world/placement.ts';
 import type { ClusterRows } from '../world/world.ts';
+import { writeAuditRecord } from './audit-records.ts';
 import { rejectHostSelection } from './chosen-hosts.ts';
 import type { OnProgress } from './contract.ts';
 import { type ClusterMachines, clusterMachinesAt, initialWorld } from './fleet.ts';
 import { closeMachines, runWithGracePeriod } from './frame.ts';
-import { writeAuditRecord } from './keep-record.ts';
-import { lockHosts } from './lock.ts';
+import { lockHosts } from './locks.ts';
 import { buildRunReport } from './make-report.ts';
-import { type NewPassword, newPasswordError, newPasswordVariable, readNewPassword } from './new-password.ts';
 import { TaskSteps } from './own-steps.ts';
+import { prepareRun, type RunInput } from './prepare-run.ts';
 import { newRunState, type RunOptions } from './run-state.ts';
-import { prepareRun, type RunInput } from './start.ts';
 import { unreachedProblems } from './unreached-problems.ts';
 
 /** A user's old and new password, with the environment variables that hold them. */
@@ -292,3 +291,37 @@ const cutShort: Problem = {
   message: 'The run was cancelled before every FE was asked for the new password.',
   hint: 'Run it again: it finds out which password is in force, and continues.',
 };
+
+export interface NewPassword {
+  /** The environment variable that holds the password; null for the default from `newPasswordVariable`. */
+  readonly variable: string | null;
+  /** The password itself, from an input of a workflow; null: read the variable. */
+  readonly value: string | null;
+}
+
+/** Returns the default environment variable for the new password. */
+export const newPasswordVariable = (oldVariable: string): string => `${oldVariable}_NEW`;
+
+/**
+ * Reads the new password as a deploy will read it later.
+ * @throws DeployError E_NEW_PASSWORD if people or programs could not log in with it
+ */
+export function readNewPassword(value: string | undefined, variable: string): string {
+  const password = secretValue(value);
+  if (password === '')
+    throw newPasswordError(`${variable} is empty`, `Put the new password into the environment variable ${variable}.`);
+  if (/\p{Cc}/u.test(password))
+    throw newPasswordError(
+      `${variable} has several lines or a control character`,
+      'Give the password alone, on one line.',
+    );
+  if (password.trim() !== password)
+    throw newPasswordError(
+      `${variable} begins or ends with a blank`,
+      'Remove the blank: other programs may not keep it.',
+    );
+  return password;
+}
+
+const newPasswordError = (what: string, hint: string): DeployError =>
+  new DeployError({ code: 'E_NEW_PASSWORD', message: `The password was not changed: ${what}.`, hint });

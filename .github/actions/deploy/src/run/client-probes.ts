@@ -11,7 +11,7 @@ import {
   type ProbeStatementKind,
 } from '../verify/interruption.ts';
 import { type Operation, serviceStoppedBy } from '../world/operation.ts';
-import { isTool } from '../world/place.ts';
+import { isTool } from '../world/placement.ts';
 import { type ClientAccess, ClientSession, STATEMENT_INTERVAL_MS } from './client-session.ts';
 import type { Fleet } from './contract.ts';
 

@@ -2,7 +2,7 @@ import type { Duplex } from 'node:stream';
 import type { SqlConnection } from '../starrocks/client.ts';
 import type { MachineRoute } from '../starrocks/cluster-state.ts';
 import { logInToFe, type SqlAccount } from '../starrocks/login.ts';
-import { connectToAny } from '../starrocks/patience.ts';
+import { connectToAny } from '../starrocks/retry.ts';
 import { SqlSession } from '../starrocks/sql-session.ts';
 
 export interface ClientAccess extends SqlAccount {

@@ -1,8 +1,8 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
 import type { Approval } from '../plan/approval.ts';
+import type { ClusterView } from '../world/cluster-view.ts';
 import type { Operation } from '../world/operation.ts';
-import type { ClusterView } from '../world/situation.ts';
 import type { Step } from '../world/step.ts';
 import type { World } from '../world/world.ts';
 

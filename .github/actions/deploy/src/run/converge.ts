@@ -9,17 +9,12 @@ import {
   initialRunMemory,
   type MutableRunMemory,
   type RunRequest,
-} from '../world/situation.ts';
+} from '../world/cluster-view.ts';
 import { type PlannerDecision, type PostponedChange, type Step, stepTitle } from '../world/step.ts';
 import { nodeKey, type World } from '../world/world.ts';
-import { cancelledBefore } from './cancelled.ts';
+import { cancelledBefore, GRACE_MS, GracePeriod } from './cancellation.ts';
 import type { Fleet, ObservationScope, RunPolicy, StepRecord } from './contract.ts';
-import { CrashLoopDetector } from './crash-loops.ts';
-import { awaitedNodes, withNodeDiagnosis } from './explained.ts';
-import { GRACE_MS, GracePeriod } from './grace.ts';
-import { LastSeenMachines } from './last-seen.ts';
-import { onlyTogglesRepair, RepeatDetector } from './repeats.ts';
-import { WaitTimer } from './waits.ts';
+import { awaitedNodes, CrashLoopDetector, WaitTimer, withNodeDiagnosis } from './waits.ts';
 import { runWave } from './wave.ts';
 
 export interface ConvergeResult {
@@ -196,3 +191,83 @@ class Rounds {
     return { world: this.#world, records: this.#records, waiting, problems: [...problems, ...this.#late] };
   }
 }
+
+/** Remembers the last state of each machine. Without it, a machine that stops answering would seem to need nothing. */
+class LastSeenMachines {
+  readonly #hosts: Record<string, World['hosts'][string]> = {};
+  readonly #answers: Record<string, World['answers'][string]> = {};
+
+  note({ hosts, answers }: World): void {
+    for (const [address, machine] of Object.entries(hosts)) if (machine.known) this.#hosts[address] = machine;
+    for (const [key, answer] of Object.entries(answers)) {
+      const [address = ''] = key.split('/');
+      if (hosts[address]?.known === true) this.#answers[key] = answer;
+    }
+  }
+
+  /** Returns the declared machines that have answered during this run, and do not now. */
+  silentMachines({ desired, world }: ClusterView): readonly string[] {
+    return desired.hosts
+      .map(({ address }) => address)
+      .filter(address => world.hosts[address]?.known === false && this.#hosts[address] !== undefined);
+  }
+
+  /** Returns a problem for each silent machine, unless nothing was left to do when these machines last answered. */
+  silentMachineProblems(v: ClusterView): readonly Problem[] {
+    const silent = this.silentMachines(v);
+    if (silent.length === 0) return [];
+    const hosts = { ...v.world.hosts, ...this.#hosts };
+    const answers = { ...v.world.answers, ...this.#answers };
+    if (decideNext(buildView({ ...v, world: { ...v.world, hosts, answers } })).kind === 'done') return [];
+    return silent.map(address => {
+      const machine = v.world.hosts[address];
+      return {
+        code: 'E_SSH_TIMEOUT',
+        host: address,
+        step: null,
+        message: `${address} stopped answering before this run was done with it: ${machine?.known === false ? machine.reason : ''}.`,
+        hint: 'Check whether the machine is overloaded, and its network. Then deploy again: the run goes on where it ended.',
+      };
+    });
+  }
+}
+
+/** If the same steps come back this often, something undoes them, or they have no effect although they succeed. */
+const MAX_REPEATS = 5;
+
+/**
+ * Whether the decision only switches tablet repair on or off. Under writes, tablets may fall behind repeatedly while a
+ * run waits for them, so these steps count as part of that wait and fall under its timeout.
+ */
+const onlyTogglesRepair = (decision: PlannerDecision): boolean =>
+  decision.kind === 'wave' && decision.steps.every(({ action }) => action === 'hold');
+
+/** Detects a run that loops. A step may legitimately recur after each node, so only repeats without progress count. */
+class RepeatDetector {
+  readonly #begun = new Set<string>();
+  /** How often each wave has begun since the last one that was new. */
+  readonly #counts = new Map<string, { readonly wave: Wave; readonly times: number }>();
+
+  /** Counts a wave that is about to begin. Returns why it must not; null if it may. */
+  begin(wave: Wave): Problem | null {
+    const key = JSON.stringify(wave.steps);
+    if (!this.#begun.has(key)) this.#counts.clear();
+    this.#begun.add(key);
+    const times = (this.#counts.get(key)?.times ?? 0) + 1;
+    this.#counts.set(key, { wave, times });
+    return times > MAX_REPEATS ? withoutEffect(wave.title) : null;
+  }
+
+  /** Call when the run starts waiting: the repair switches have taken effect, so their repeats no longer count. */
+  waited(): void {
+    for (const [key, { wave }] of this.#counts) if (onlyTogglesRepair(wave)) this.#counts.delete(key);
+  }
+}
+
+const withoutEffect = (title: string): Problem => ({
+  code: 'E_NO_EFFECT',
+  host: null,
+  step: title,
+  message: `Tried ${MAX_REPEATS} times without lasting effect: ${title}.`,
+  hint: 'Read the logs (`npm run repair -- logs`), and check whether somebody else changes this cluster at the same time. Then deploy again.',
+});

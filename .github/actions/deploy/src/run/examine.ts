@@ -1,10 +1,8 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import type { ConditionResult, MachineEvidence } from '../conditions/condition.ts';
-import type { MachineChange } from '../conditions/fix.ts';
-import { OWN_ADDRESSES_FACT, ownAddresses } from '../conditions/names.ts';
-import { SHUT_OUT_FACT } from '../conditions/network.ts';
-import { isBlockedConnection } from '../conditions/ways.ts';
-import { checkQuestions, evaluateAllConditions } from '../diagnose/checks.ts';
+import type { ConditionResult, MachineChange, MachineEvidence } from '../conditions/condition.ts';
+import { OWN_ADDRESSES_FACT, ownAddresses } from '../conditions/host-names.ts';
+import { isBlockedConnection, SHUT_OUT_FACT } from '../conditions/network.ts';
+import { checkQuestions, evaluateAllConditions } from '../diagnose/machine-checks.ts';
 import { DeployError } from '../error.ts';
 import { makeChangeCommand } from '../machine/make-change.ts';
 import { parseProbe, probeCommand } from '../machine/probe.ts';

@@ -1,6 +1,6 @@
 import { DeployError, type Problem } from '../error.ts';
+import { GRACE_MS, GracePeriod } from './cancellation.ts';
 import type { ClusterMachines } from './fleet.ts';
-import { GRACE_MS, GracePeriod } from './grace.ts';
 
 /**
  * Waits for the main work of a run. Passes its problem to `fails`, or `cutShort` if it has not ended soon after a

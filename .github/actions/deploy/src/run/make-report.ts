@@ -1,25 +1,25 @@
+import { posix } from 'node:path';
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { patchAdvice } from '#compiler/releases/advice.ts';
+import { patchAdvice } from '#compiler/releases/upgrade-path.ts';
 import type { Problem } from '../error.ts';
 import { declaredMachineStates } from '../look/machine-states.ts';
 import { approvalOf } from '../plan/approval.ts';
 import { waveImpacts } from '../plan/impact.ts';
 import { makePlan } from '../plan/plan.ts';
 import { planTimeline } from '../plan/timeline.ts';
-import { plannedStep } from '../report/planned-step.ts';
+import { addressRangeText } from '../report/addresses.ts';
+import { mergeSentences } from '../report/note.ts';
+import { plannedStep } from '../report/phases.ts';
 import type { HostOutcome, HostReport, RunOutcome, RunReport, StepReport, WaveReport } from '../report/run-report.ts';
-import { mergeSentences } from '../report/same-problems.ts';
 import { rolloutDangers, summarizeLivePlan } from '../review/headline.ts';
 import { VERBS } from '../verbs.ts';
 import { isLateBackup } from '../verify/backups.ts';
 import { monitoringRows, proxyRows } from '../verify/tools.ts';
-import { type ExpectedRowChanges, expectedRowChanges } from '../world/row-contract.ts';
-import { FULL_DEPLOY, neverRan, readOnlyView } from '../world/situation.ts';
+import { FULL_DEPLOY, neverRan, readOnlyView } from '../world/cluster-view.ts';
+import { type ExpectedRowChanges, expectedRowChanges } from '../world/rows.ts';
 import { failuresAmong, RESTART_ACTIONS, type Step, stepTitle } from '../world/step.ts';
-import type { World } from '../world/world.ts';
+import { nodeKey, type World } from '../world/world.ts';
 import type { ClusterMachines } from './fleet.ts';
-import { withFoldedReadmissions } from './folded-steps.ts';
-import { oldComposeFileNotes } from './old-compose-files.ts';
 import type { RunOptions, RunState } from './run-state.ts';
 
 /** The options of a run that its report shows. */
@@ -229,3 +229,52 @@ function hostReports(
 const firstLine = (text: string): string => (text.split('\n')[0] ?? '').replace(/\.$/, '');
 
 const byName = (a: ServiceName | string, b: ServiceName | string): number => a.localeCompare(b);
+
+/**
+ * Hides the steps that take a BE off the blacklist after this run stopped it: to the reader, they are part of that
+ * stop. A failed step stays visible, and so does one that finishes the work of a killed run.
+ */
+export function withFoldedReadmissions(state: RunState): RunState {
+  const { plan } = state;
+  const [endsPlanned, endsDone] = [endsOfStops(), endsOfStops()];
+  const waves = plan?.waves
+    .map(wave => ({ ...wave, steps: wave.steps.filter(step => !endsPlanned(step)) }))
+    .filter(({ steps }) => steps.length > 0);
+  return {
+    ...state,
+    plan: plan && { ...plan, waves: waves ?? [] },
+    records: state.records.filter(({ step, outcome }) => !endsDone(step) || outcome !== 'done'),
+  };
+}
+
+/**
+ * Returns a function to call with each step in order. It says whether the step readmits a BE that an earlier step
+ * blacklisted.
+ */
+function endsOfStops(): (step: Step) => boolean {
+  const takenOut = new Set<string>();
+  return ({ action, operations }) => {
+    const keys = operations.flatMap(one => (one.kind === 'writeBlacklisted' ? nodeKey(one.host, one.service) : []));
+    if (action === 'readmit') return keys.every(key => takenOut.has(key));
+    for (const key of keys) takenOut.add(key);
+    return false;
+  };
+}
+
+/**
+ * Returns a note for each Compose file of the hand-made containers that `adopt` takes over: using it would recreate
+ * them.
+ */
+export function oldComposeFileNotes(
+  { mode, desired }: Pick<RunOptions, 'mode' | 'desired'>,
+  before: World | null,
+): string[] {
+  const files = new Map<string, string[]>();
+  for (const { address, deploy_dir } of VERBS[mode].intent === 'adopt' ? desired.cluster.hosts : []) {
+    const machine = before?.hosts[address];
+    const there = machine?.known === true ? machine.value.by_hand.flatMap(one => one.compose_file ?? []) : [];
+    for (const file of new Set(there))
+      if (posix.dirname(file) !== deploy_dir) files.set(file, [...(files.get(file) ?? []), address]);
+  }
+  return [...files].map(([file, hosts]) => `${file} on ${addressRangeText(hosts)} is no longer used: rename it.`);
+}

@@ -1,3 +1,4 @@
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../error.ts';
 import { withConfDifferences } from '../hand-made/conf-differences.ts';
 import { approvalOf, unapprovedSteps } from '../plan/approval.ts';
@@ -5,10 +6,13 @@ import { makePlan, type Plan } from '../plan/plan.ts';
 import { provePlan } from '../prove/prove.ts';
 import { checkMayReplaceDeployment } from '../repository/provenance.ts';
 import { VERBS } from '../verbs.ts';
+import type { RunRequest } from '../world/cluster-view.ts';
+import type { PostponedChange } from '../world/step.ts';
 import type { World } from '../world/world.ts';
+import { notApprovedProblem } from './approval.ts';
 import { requestedHosts } from './chosen-hosts.ts';
-import { notApprovedProblem } from './not-approved.ts';
-import type { RunOptions } from './run-state.ts';
+import type { RunOptions, RunState } from './run-state.ts';
+import { withoutFollowUpProblems } from './unreached-problems.ts';
 
 /**
  * Makes the plan for this world.
@@ -49,4 +53,23 @@ export function safetyProblem({ desired, request, onProgress }: RunOptions, worl
   const { extent, problem } = provePlan(desired.cluster, world, request, plan);
   if (extent !== null && problem === null) onProgress({ host: null, service: null, doing: `plan checked: ${extent}` });
   return problem;
+}
+
+/**
+ * Plans a deploy for a run that only observes. Obstacles to that deploy are not failures of the cluster, so they are
+ * reported as left for later.
+ * @param known problems that the report has already
+ */
+export function planUndeployedChanges(
+  desired: ClusterJson,
+  world: World,
+  request: RunRequest,
+  known: readonly Problem[],
+): Pick<RunState, 'plan' | 'waiting'> {
+  const plan = makePlan(desired, world, request);
+  const told = new Set(known.map(({ host }) => host));
+  const left: PostponedChange[] = [...plan.waiting, ...withoutFollowUpProblems(plan.problems, known)].filter(
+    ({ host }) => !told.has(host),
+  );
+  return { plan, waiting: left.map(({ broken: _, ...problem }) => problem) };
 }

@@ -1,5 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SqlConnection } from '../starrocks/client.ts';
+import { errorHeadline } from '../starrocks/sql-failure.ts';
+import { streamLoad } from '../starrocks/stream-load.ts';
 import {
   countWrittenRows,
   hasWriteCheckDatabase,
@@ -9,9 +11,7 @@ import {
   WRITE_KINDS,
   type WriteCheckLayout,
   type WriteKind,
-} from '../starrocks/row-statements.ts';
-import { errorHeadline } from '../starrocks/sql-failure.ts';
-import { streamLoad } from '../starrocks/stream-load.ts';
+} from '../starrocks/write-check-tables.ts';
 import type { WrittenRows } from '../verify/interruption.ts';
 import type { ClientProbes } from './client-probes.ts';
 import {

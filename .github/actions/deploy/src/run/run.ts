@@ -2,29 +2,33 @@ import { otherClusterProblems } from '../conditions/access.ts';
 import type { Problem } from '../error.ts';
 import type { Plan } from '../plan/plan.ts';
 import type { RunReport } from '../report/run-report.ts';
-import { findRemovedVariables } from '../repository/old-variables.ts';
+import { findRemovedVariables } from '../repository/earlier-settings.ts';
 import { redactData } from '../safe-text/redact.ts';
 import { VERBS } from '../verbs.ts';
-import { demotePendingDeviations } from '../verify/left-for-later.ts';
+import { demotePendingDeviations } from '../verify/deviation.ts';
 import { verifyCluster } from '../verify/verify.ts';
 import { failuresAmong } from '../world/step.ts';
 import { nodeKey, type World } from '../world/world.ts';
 import { applyPlan, rebalanceAfterFailure } from './apply.ts';
-import { collectLogs, diagnoseRun, preflight } from './ask-machines.ts';
-import { CANCELLED_WHILE_WAITING } from './cancelled.ts';
+import { killedRunReport, recordRun } from './audit-records.ts';
+import { checkBackupStatus } from './backup-status.ts';
+import { CANCELLED_WHILE_WAITING } from './cancellation.ts';
+import { enrichWorld, hasLeader, hasNewLeavingHosts, withSettingDrift } from './enrich-world.ts';
 import { ClusterMachines } from './fleet.ts';
 import { catchProblem, closeMachines, runWithGracePeriod } from './frame.ts';
-import { killedRunReport, recordRun } from './keep-record.ts';
-import { enrichWorld, hasLeader, hasNewLeavingHosts } from './leaving.ts';
-import { lockAndObserve } from './lock.ts';
-import { checkBackupStatus } from './look-at-backups.ts';
+import { freeDeadLocks, lockAndObserve } from './locks.ts';
 import { buildRunReport } from './make-report.ts';
-import { planUndeployedChanges } from './not-deployed.ts';
-import { approvalProblem, checkMarkersAndPlan, isSuperseded, safetyProblem, withAdoptionFacts } from './planning.ts';
-import { type SimulatedClients, stopSimulatedClients } from './play-clients.ts';
+import {
+  approvalProblem,
+  checkMarkersAndPlan,
+  isSuperseded,
+  planUndeployedChanges,
+  safetyProblem,
+  withAdoptionFacts,
+} from './planning.ts';
+import { collectLogs, diagnoseRun, preflight } from './probe-machines.ts';
 import { newRunState, type RunOptions, type RunState, updateRunState } from './run-state.ts';
-import { withSettingDrift } from './setting-drift.ts';
-import { freeDeadLocks } from './unlock.ts';
+import { type SimulatedClients, stopSimulatedClients } from './simulate-clients.ts';
 import { unreachedProblems, withoutFollowUpProblems } from './unreached-problems.ts';
 
 interface Run {

@@ -1,7 +1,12 @@
+import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import { causeInLog } from '../diagnose/diagnose.ts';
+import { exitMayBeTransient, LOG_EXCERPT_MARKER, logExcerpt } from '../diagnose/logs.ts';
 import type { Problem } from '../error.ts';
+import type { ClusterNode, ClusterView } from '../world/cluster-view.ts';
+import { isTool } from '../world/placement.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import type { World } from '../world/world.ts';
-import { DIAGNOSE_HINT } from './explained.ts';
+import type { Fleet } from './contract.ts';
 
 /** The interval at which machines are observed during a wait. */
 const MACHINE_POLL_MS = 2000;
@@ -49,4 +54,102 @@ export class WaitTimer {
     this.#machinesSeen = now;
     return world.cluster.known ? hosts : 'all';
   }
+}
+
+/** Restarts of a container after which its node may count as crashing. */
+const MIN_RESTARTS = 3;
+/**
+ * The node must also have crashed for this share of the wait's timeout. Docker retries after 0.1 s, 0.2 s, 0.4 s and so
+ * on, so three restarts may take less than a second, while an old process still holds the port.
+ */
+const MIN_SHARE_OF_TIMEOUT = 0.1;
+
+interface Seen {
+  readonly restarts: number;
+  readonly at: number;
+}
+
+/** Detects nodes that exit after every start, so that a run does not wait for them until the timeout. */
+export class CrashLoopDetector {
+  readonly #first = new Map<string, Seen>();
+
+  /** Returns the first of these nodes that keeps crashing for a permanent reason; null if there is none. */
+  async findCrashingNode(
+    fleet: Fleet,
+    nodes: readonly ClusterNode[],
+    limitSeconds: number,
+  ): Promise<{ readonly node: ClusterNode; readonly problem: Problem } | null> {
+    for (const node of nodes) {
+      const ends = this.#ends(node, limitSeconds);
+      if (ends === 0) continue;
+      const log = await fleet.logs(node.host.address, node.service.name).catch(() => null);
+      // An FE that cannot reach the other FEs also exits, and recovers with them: restart its count.
+      if (log === null || exitMayBeTransient(log)) this.#first.delete(node.key);
+      else return { node, problem: crashLoopProblem(node, ends) };
+    }
+    return null;
+  }
+
+  /** Returns how often the node has exited during this wait; 0 while that may still be a slow start. */
+  #ends({ key, container }: ClusterNode, limitSeconds: number): number {
+    if (container === null) return 0;
+    const now = performance.now();
+    const first = this.#first.get(key);
+    // A container that is new, or that a person started, counts from 0.
+    if (first === undefined || container.restarts < first.restarts) {
+      this.#first.set(key, { restarts: container.restarts, at: now });
+      return 0;
+    }
+    const ends = container.restarts - first.restarts;
+    return ends >= MIN_RESTARTS && now - first.at >= limitSeconds * 1000 * MIN_SHARE_OF_TIMEOUT ? ends : 0;
+  }
+}
+
+const crashLoopProblem = ({ key, host, container }: ClusterNode, ends: number): Problem => ({
+  code: 'E_NOT_READY',
+  host: host.address,
+  step: 'wait',
+  message: `${key} stops soon after each start: ${ends} times while this run waited for it${container?.exit === undefined ? '' : `, the last time with exit code ${container.exit.code}`}.`,
+  hint: DIAGNOSE_HINT,
+});
+
+const kindOf = (service: ServiceName): 'fe' | 'be' | null =>
+  isTool(service) ? null : service === 'starrocks-fe' ? 'fe' : 'be';
+
+/** Returns the nodes that a wait is for; none if it concerns the cluster as a whole. */
+export const awaitedNodes = (
+  { hosts, service }: Extract<PlannerDecision, { kind: 'wait' }>,
+  v: ClusterView,
+): ClusterNode[] =>
+  [...v.frontends, ...v.backends].filter(
+    node => hosts.includes(node.host.address) && (service === null || node.service.kind === kindOf(service)),
+  );
+
+/** The advice for a node that does not come up, until a cause is known. */
+const DIAGNOSE_HINT = 'Find the cause with `npm run repair -- diagnose` and `logs`, fix it, and deploy again.';
+
+/** Number of nodes whose log is shown. */
+const MAX_NODES_SHOWN = 3;
+
+/** Adds the rows, containers, log lines and likely causes of these nodes to a problem. */
+export async function withNodeDiagnosis(
+  fleet: Pick<Fleet, 'logs'>,
+  problem: Problem,
+  nodes: readonly ClusterNode[],
+  v: ClusterView,
+): Promise<Problem> {
+  const detail: string[] = [];
+  const causes: string[] = [];
+  for (const node of nodes.slice(0, MAX_NODES_SHOWN)) {
+    const row = node.row === null ? 'no row' : `Alive=${node.row.alive} ${node.row.err_msg}`.trimEnd();
+    const state = node.container === null ? 'no container' : `${node.container.state}, ${node.container.health}`;
+    const log = await fleet.logs(node.host.address, node.service.name).catch(() => '');
+    const found = causeInLog(v, node, log);
+    if (found !== null) causes.push(`${node.key}: ${found.cause} ${found.todo}`);
+    const lines = logExcerpt(log);
+    detail.push(`${node.key}: ${row}; container ${state}${lines.length > 0 ? LOG_EXCERPT_MARKER : ''}`, ...lines);
+  }
+  const why = v.world.cluster.known ? '' : ` ${v.world.cluster.reason}.`;
+  const hint = causes.length === 0 ? problem.hint : [...causes, 'Then deploy again.'].join(' ');
+  return { ...problem, message: `${problem.message}${why}`, hint, detail };
 }

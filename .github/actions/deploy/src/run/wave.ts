@@ -1,14 +1,13 @@
 import { DeployError, type Problem } from '../error.ts';
 import { unapprovedSteps } from '../plan/approval.ts';
 import { whyStepMustNotStart } from '../plan/refuse-step.ts';
+import { type ClusterView, type MutableRunMemory, rowStartTime } from '../world/cluster-view.ts';
 import { isRepeatable, type Operation, operationText, rememberOperation } from '../world/operation.ts';
-import { type ClusterView, type MutableRunMemory, rowStartTime } from '../world/situation.ts';
 import { type Step, stepTitle } from '../world/step.ts';
 import { nodeKey } from '../world/world.ts';
-import { cancelledBefore } from './cancelled.ts';
+import { notApprovedProblem } from './approval.ts';
+import { cancelledBefore, GRACE_MS, GracePeriod } from './cancellation.ts';
 import type { Fleet, RunPolicy, StepRecord, StepRecordOutcome } from './contract.ts';
-import { GRACE_MS, GracePeriod } from './grace.ts';
-import { notApprovedProblem } from './not-approved.ts';
 
 interface Wave {
   readonly steps: readonly Step[];

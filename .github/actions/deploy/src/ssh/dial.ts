@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { hostPort } from '#compiler/contract/address.ts';
 import { DeployError } from '../error.ts';
-import { isPortClosed } from './closed-port.ts';
+import { isPortClosed } from './forwarding.ts';
 
 /**
  * Opens a TCP connection from this machine, without SSH.

@@ -5,9 +5,8 @@ import ssh2, { type Client, type ConnectConfig } from 'ssh2';
 import { withDeadline } from '../deadline.ts';
 import { DeployError } from '../error.ts';
 import type { SshCounters } from './counters.ts';
-import { keyringOf, type SshCredentials } from './credentials.ts';
-import { watchForRefusalLine } from './early-words.ts';
-import type { Keyring } from './keyring.ts';
+import { KeyOffer, type Keyring, keyringOf, type SshCredentials } from './credentials.ts';
+import { hostKeyCheckFor } from './host-key.ts';
 import { type KnownHosts, sshHostName } from './known-hosts.ts';
 import {
   earlyCloseError,
@@ -18,10 +17,9 @@ import {
   type SshError,
   type SshTarget,
   sshCancelledError,
+  watchForRefusalLine,
 } from './login-failure.ts';
-import { KeyOffer } from './offer.ts';
 import type { LoginKey } from './own-key.ts';
-import { hostKeyCheckFor } from './pin.ts';
 
 export interface SshLoginOptions {
   readonly credentials: SshCredentials;

@@ -1,9 +1,9 @@
 import { DeployError } from '../error.ts';
-import { isPortClosed } from '../ssh/closed-port.ts';
+import { isPortClosed } from '../ssh/forwarding.ts';
 import { type BackendRow, type BlacklistEntry, type Known, known, unknown } from '../world/world.ts';
 import type { SqlConnection } from './client.ts';
 import { type FeQueryOptions, type MachineRoute, withFeConnection } from './cluster-state.ts';
-import { type RetryPolicy, withRetries } from './patience.ts';
+import { type RetryPolicy, withRetries } from './retry.ts';
 import { RowColumns } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
 

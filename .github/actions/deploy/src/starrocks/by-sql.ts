@@ -3,12 +3,12 @@ import type { SqlEntryStatement } from '../world/by-sql/table.ts';
 import { variableHasValue } from '../world/by-sql/variables.ts';
 import { type ClusterRows, isBackendAt } from '../world/world.ts';
 import type { SqlConnection } from './client.ts';
+import { createDeployUser } from './deploy-user.ts';
 import { readGlobalVariables, setGlobalVariables } from './global-variables.ts';
 import { type SqlAccess, type SqlLogin, setPassword } from './login.ts';
-import { createDeployUser } from './rights.ts';
+import { nodeStatementText, sqlConflictError } from './node-statements.ts';
 import { parseBackendRows } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
-import { nodeStatementText, sqlConflictError } from './statements.ts';
 import { readVolume, writeVolume } from './storage-volume.ts';
 
 /**

@@ -3,23 +3,22 @@ import { hostPort } from '#compiler/contract/address.ts';
 import type { ToolKind } from '#compiler/contract/cluster-json.ts';
 import { withDeadline } from '../deadline.ts';
 import { DeployError } from '../error.ts';
-import { isPortClosed } from '../ssh/closed-port.ts';
+import { isPortClosed } from '../ssh/forwarding.ts';
 import { majority } from '../world/gates.ts';
-import { ROOT_USER } from '../world/place.ts';
-import { isVoter, leaderRow } from '../world/row.ts';
-import { timedOutAnswer } from '../world/slow-answer.ts';
+import { timedOutAnswer } from '../world/liveness.ts';
+import { ROOT_USER } from '../world/placement.ts';
+import { isVoter, leaderRow } from '../world/rows.ts';
 import { type ClusterRows, type Known, known, unknown } from '../world/world.ts';
 import { type DeclaredToRead, readDeclaredState } from './by-sql.ts';
 import type { SqlConnection } from './client.ts';
+import { checkDeployRights } from './deploy-user.ts';
 import { httpGet } from './http-get.ts';
 import { isPasswordError, logInToFe, type SqlAccess, type SqlAccount } from './login.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
-import { checkDeployRights } from './rights.ts';
+import { parseTabletCounts, type TabletCounts } from './replicas.ts';
 import { parseFrontendRows } from './rows.ts';
 import { errorClause, SqlFailure } from './sql-failure.ts';
-import { parseTabletCounts, type TabletCounts } from './tablet-health.ts';
-import { withTabletReportTimes } from './tablet-reports.ts';
-import { parseMembersInUtc, SESSION_IN_UTC } from './utc.ts';
+import { parseMembersInUtc, SESSION_IN_UTC, withTabletReportTimes } from './time-zones.ts';
 
 /** A machine, with a function that opens streams through its SSH connection. */
 export interface MachineRoute {

@@ -1,14 +1,13 @@
 import { escape as quoted } from 'mysql2';
 import { nearestMatch } from '#compiler/diagnostics/nearest.ts';
-import { VARIABLES_SET_AT_FOUNDING } from '#compiler/releases/variables.ts';
+import { VARIABLES_SET_AT_FOUNDING } from '#compiler/releases/known-settings.ts';
 import { DeployError } from '../error.ts';
 import { type SetVariablesStatement, variableHasValue } from '../world/by-sql/variables.ts';
 import type { GlobalVariable } from '../world/world.ts';
 import type { SqlConnection } from './client.ts';
 import { sqlName } from './quoting.ts';
 import type { SqlRow } from './rows.ts';
-import { SqlFailure, starrocksMessageClause } from './sql-failure.ts';
-import { isTransientFault } from './texts.ts';
+import { isTransientFault, SqlFailure, starrocksMessageClause } from './sql-failure.ts';
 
 /** Without it, SHOW leaves out variables that SET takes, such as exec_mem_limit. */
 export const SHOW_HIDDEN_VARIABLES = 'SET enable_show_all_variables = true';

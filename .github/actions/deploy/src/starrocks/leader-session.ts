@@ -2,11 +2,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { hostPort } from '#compiler/contract/address.ts';
 import { withDeadline } from '../deadline.ts';
 import { DeployError } from '../error.ts';
-import type { StatementResult } from './answer.ts';
-import { connectSql, type InteractiveSqlConnection } from './client.ts';
+import { connectSql, type InteractiveSqlConnection, type StatementResult } from './client.ts';
 import { type MachineRoute, observeCluster } from './cluster-state.ts';
 import type { SqlAccount } from './login.ts';
-import { connectToAny, RETRY_AGAIN, withRetries } from './patience.ts';
+import { connectToAny, RETRY_AGAIN, withRetries } from './retry.ts';
 import { errorClause, isTransientFailure, SqlFailure } from './sql-failure.ts';
 import { SqlSession } from './sql-session.ts';
 

@@ -3,18 +3,18 @@ import type { BeService, ClusterJson, CompiledHost, ServiceName } from '#compile
 import { FIRST_RELEASE_WITH } from '#compiler/releases/release-table.ts';
 import { DeployError } from '../error.ts';
 import { Semaphore } from '../semaphore.ts';
-import { isPortClosed } from '../ssh/closed-port.ts';
+import { isPortClosed } from '../ssh/forwarding.ts';
 import type { SetSettingsStatement } from '../world/by-sql/settings.ts';
 import { variablesToRead } from '../world/by-sql/variables.ts';
+import { allBackends, allFrontends, readOnlyView } from '../world/cluster-view.ts';
 import { runsReleaseAtLeast } from '../world/graceful-exit.ts';
-import { isOwnVirtualIp, virtualIpOf } from '../world/moving-address.ts';
-import { isTool, nodeServicesOf, placementsOf } from '../world/place.ts';
-import { withDeclaredAddresses, withRegisteredAddress } from '../world/registered.ts';
-import type { RunningSettings } from '../world/running-settings.ts';
-import { allBackends, allFrontends, readOnlyView } from '../world/situation.ts';
+import { withDeclaredAddresses, withRegisteredAddress } from '../world/host-names.ts';
+import { isTool, nodeServicesOf, placementsOf } from '../world/placement.ts';
+import type { RunningSettings } from '../world/setting-drift.ts';
 import type { BlacklistStatement, SqlStatement } from '../world/sql-operations.ts';
 import { markerOfOtherCluster } from '../world/strangers.ts';
 import type { UnhealthyTablet } from '../world/unhealthy-tablets.ts';
+import { isOwnVirtualIp, virtualIpOf } from '../world/virtual-ip.ts';
 import {
   type ClusterRows,
   type HighReplicaTable,
@@ -29,10 +29,8 @@ import {
   type World,
 } from '../world/world.ts';
 import { applyStatement, handLeadershipOver } from './apply-statement.ts';
-import { observeBeSettings } from './be-settings.ts';
 import { type BlacklistKind, changeBlacklist, observeBlacklist } from './blacklist.ts';
 import type { SqlConnection } from './client.ts';
-import type { LowReplicaTables } from './cluster-seen.ts';
 import {
   type FeQueryOptions,
   type MachineRoute,
@@ -42,22 +40,23 @@ import {
   queryFeOrUnknown,
   sqlAccessTo,
 } from './cluster-state.ts';
+import { applyLiveSettings, applySettingsOnTrial, applySettingsToOneFe, type NodeHealth } from './live-settings.ts';
 import type { SqlAccess, SqlAccount } from './login.ts';
-import { connectToAny } from './patience.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
+import { observeBeSettings, readMutableBeSettings, readMutableFeSettings, readSwitches } from './read-settings.ts';
+import { connectToAny } from './retry.ts';
 import { observeRunningJobs, type RunningJobs } from './running-jobs.ts';
 import { LoadWaiter, type OperationWatcher, readOpenLoads } from './running-loads.ts';
-import { readMutableBeSettings, readMutableFeSettings } from './running-settings.ts';
-import { observeScarceTablets } from './scarce-tablets.ts';
-import { applyLiveSettings } from './set-live.ts';
-import { applySettingsToOneFe } from './set-on-one-fe.ts';
+import { checkStorage } from './storage-check.ts';
 import type { VolumeSettings } from './storage-volume.ts';
-import { readSwitches } from './switches.ts';
-import { findLowReplicasByDefinition, findLowReplicasByPartition } from './thin-tables.ts';
-import { applySettingsOnTrial, type NodeHealth } from './try-settings.ts';
-import { checkStorage } from './try-storage.ts';
+import type { LowReplicaTables } from './survey-types.ts';
+import {
+  findLowReplicasByDefinition,
+  findLowReplicasByPartition,
+  observeScarceTablets,
+  observeWideTables,
+} from './table-replicas.ts';
 import { readCloneError, readUnhealthyTablets } from './unhealthy-tablets.ts';
-import { observeWideTables } from './wide-tables.ts';
 
 /** How a run reaches the nodes of the cluster. */
 interface ClusterRoutes {

@@ -3,7 +3,7 @@ import { type Known, known, unknown } from '../world/world.ts';
 import type { SqlConnection } from './client.ts';
 import { type FeQueryOptions, type MachineRoute, withNodeStreams } from './cluster-state.ts';
 import { isPasswordError, logInToFe, type SqlAccess, setPassword } from './login.ts';
-import { ELECTION_RETRY, RETRY_AGAIN, type RetryPolicy, withRetries } from './patience.ts';
+import { ELECTION_RETRY, RETRY_AGAIN, type RetryPolicy, withRetries } from './retry.ts';
 import { errorClause } from './sql-failure.ts';
 
 /** How a run reaches one FE, whatever its user's password is. */

@@ -1,6 +1,7 @@
-import type { HighReplicaTable } from '../world/world.ts';
+import { type ClusterRows, type HighReplicaTable, known, unknown } from '../world/world.ts';
 import { sqlName } from './quoting.ts';
-import { RowColumns, type SqlRow } from './rows.ts';
+import { parseTabletTotals, RowColumns, type SqlRow } from './rows.ts';
+import type { ClusterSurvey } from './survey-types.ts';
 
 /** A table, or a materialized view, whose data lies on BEs. */
 export interface DataTable {
@@ -87,4 +88,21 @@ export function countScarceTablets(backendId: string, rows: readonly SqlRow[], w
   // With two healthy replicas, one more may fail. A table with two replicas has only one other, which must be healthy.
   const enough = Math.min(2, Math.max(1, wanted - 1));
   return [...tablets.values()].filter(({ here, healthy }) => here && healthy < enough).length;
+}
+
+export type TabletCounts = Pick<
+  ClusterRows,
+  'unhealthy_tablets' | 'own_unhealthy' | 'inconsistent_tablets' | 'tablets' | 'replicas'
+>;
+
+/** Reads the answer to SHOW PROC '/statistic'. */
+export function parseTabletCounts(rows: readonly SqlRow[]): TabletCounts {
+  const own_unhealthy = Number(rows.find(row => row['DbName'] === STATISTICS_DATABASE)?.['UnhealthyTabletNum']);
+  return { ...parseTabletTotals(rows), ...(own_unhealthy > 0 && { own_unhealthy }) };
+}
+
+export function tabletHealthOf(counts: TabletCounts): ClusterSurvey['tablets'] {
+  const { tablets: total, unhealthy_tablets: unhealthy, own_unhealthy } = counts;
+  if (total == null || unhealthy === null) return unknown('the answer has no totals');
+  return known({ total, unhealthy, ...(own_unhealthy !== undefined && { own_unhealthy }) });
 }

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { plural } from '#compiler/diagnostics/counted.ts';
-import { BE_STOP_SECONDS } from '#compiler/emit/stop-time.ts';
+import { plural } from '#compiler/diagnostics/wording.ts';
+import { BE_STOP_SECONDS } from '#compiler/emit/conf.ts';
 import type { SqlConnection } from './client.ts';
 import { digitsOnly } from './replicas.ts';
 import { noRowsIfGone } from './sql-failure.ts';

@@ -1,5 +1,5 @@
 import type { SqlConnection } from './client.ts';
-import { type RetryPolicy, withRetries } from './patience.ts';
+import { type RetryPolicy, withRetries } from './retry.ts';
 import { SqlFailure } from './sql-failure.ts';
 
 interface SqlSessionOptions<Connection> {

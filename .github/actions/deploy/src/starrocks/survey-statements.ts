@@ -1,8 +1,8 @@
 import { SELF_ADJUSTED_SETTINGS } from '#compiler/releases/live-settings.ts';
-import type { LowReplicaTables, SettingValues, StorageDisk, SurveyedVolume } from './cluster-seen.ts';
 import { sqlName } from './quoting.ts';
 import { STATISTICS_DATABASE } from './replicas.ts';
 import type { SqlRow } from './rows.ts';
+import type { LowReplicaTables, SettingValues, StorageDisk, SurveyedVolume } from './survey-types.ts';
 
 const REPLICAS_EXPRESSION = "get_json_string(PROPERTIES, '$.replication_num')";
 

@@ -1,10 +1,11 @@
+import type { Duplex } from 'node:stream';
 import { hostPort } from '#compiler/contract/address.ts';
-import { NON_GLOBAL_VARIABLES } from '#compiler/releases/variables.ts';
+import { NON_GLOBAL_VARIABLES } from '#compiler/releases/known-settings.ts';
 import { DeployError } from '../error.ts';
 import { dialTcp } from '../ssh/dial.ts';
-import { ROOT_USER } from '../world/place.ts';
+import { ROOT_USER } from '../world/placement.ts';
 import { type BackendRow, type FrontendRow, type Known, known, unknown } from '../world/world.ts';
-import type { ClusterSurvey, SettingValues, StorageDisk, SurveyedVolume } from './cluster-seen.ts';
+import { connectSql, type SqlCredentials } from './client.ts';
 import {
   parseGlobalVariables,
   SHOW_GLOBAL_VARIABLES,
@@ -12,9 +13,10 @@ import {
   SHOW_VERBOSE_VARIABLES,
 } from './global-variables.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
+import { parseTabletCounts, tabletHealthOf } from './replicas.ts';
 import { type SqlRow, sessionHasRole } from './rows.ts';
-import { SurveyReader } from './sql-reader.ts';
-import type { SurveyAccess, SurveyLimits } from './survey-access.ts';
+import { starrocksMessageClause } from './sql-failure.ts';
+import { SqlSession } from './sql-session.ts';
 import {
   changedBeSettingsStatement,
   describeVolumeStatement,
@@ -29,9 +31,16 @@ import {
   SEES_EVERYTHING_SQL,
   SHOW_FE_SETTINGS,
 } from './survey-statements.ts';
-import { parseTabletCounts, tabletHealthOf } from './tablet-health.ts';
-import { surveyLowReplicaTables } from './thin-tables.ts';
-import { parseMembersInUtc, SESSION_IN_UTC } from './utc.ts';
+import type {
+  ClusterSurvey,
+  SettingValues,
+  StorageDisk,
+  SurveyAccess,
+  SurveyedVolume,
+  SurveyLimits,
+} from './survey-types.ts';
+import { surveyLowReplicaTables } from './table-replicas.ts';
+import { parseMembersInUtc, SESSION_IN_UTC } from './time-zones.ts';
 
 export const SURVEY_LIMITS: SurveyLimits = {
   time: 60_000,
@@ -227,4 +236,36 @@ async function settingsOfFes(
   // Behind a tunnel, the FE has another address than the one that was asked.
   const named = frontends.some(({ host }) => host === access.host);
   return Object.fromEntries(named ? asked : [[access.host, own], ...asked]);
+}
+
+interface ReaderOptions extends SqlCredentials {
+  /** Opens a new stream to the FE's query_port. */
+  readonly connect: () => Promise<Duplex>;
+  /** `performance.now()` after which no further statement is sent. */
+  readonly end: number;
+}
+
+/**
+ * Reads from one FE, one statement after the other, until its time is over. A statement that fails costs only its own
+ * answer: after a timeout the next one gets a new connection.
+ */
+class SurveyReader extends SqlSession {
+  readonly #end: number;
+
+  constructor({ connect, end, ...credentials }: ReaderOptions) {
+    // The FE's identity is not verified, so the login never sends the password, only a proof that it knows it.
+    super({ logIn: () => connectSql(connect, credentials) });
+    this.#end = end;
+  }
+
+  /** @returns unknown, with the reason, if the FE gives no answer */
+  async ask(statement: string): Promise<Known<SqlRow[]>> {
+    if (performance.now() > this.#end) return unknown('the time of this look was over');
+    try {
+      return known(await this.once(sql => sql.query(statement)));
+    } catch (error) {
+      if (!(error instanceof Error)) throw error;
+      return unknown(starrocksMessageClause(error.message));
+    }
+  }
 }

@@ -1,5 +1,4 @@
-import { backupOverdueSeconds } from '#compiler/contract/backup-period.ts';
-import type { BackupSettings } from '#compiler/contract/cluster-json.ts';
+import { type BackupSettings, backupOverdueSeconds } from '#compiler/contract/cluster-json.ts';
 import type { Deviation } from './deviation.ts';
 import { roughDuration } from './time-span.ts';
 

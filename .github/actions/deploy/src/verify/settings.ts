@@ -1,6 +1,8 @@
 import { groupBy } from '../group-by.ts';
+import { sqlEntries } from '../world/by-sql/table.ts';
+import type { ClusterNode, ClusterView } from '../world/cluster-view.ts';
+import { memoize } from '../world/memoize.ts';
 import { describeNodes, groupDrift } from '../world/setting-drift.ts';
-import type { ClusterNode, ClusterView } from '../world/situation.ts';
 import type { Deviation } from './deviation.ts';
 
 const keyOf = (nodes: readonly ClusterNode[]): string | null => (nodes.length === 1 ? (nodes[0]?.key ?? null) : null);
@@ -48,3 +50,16 @@ function unreadOfNodes({ frontends, backends, world }: ClusterView): Deviation[]
     };
   });
 }
+
+const byNode = memoize((v: ClusterView) => {
+  const differences = sqlEntries.flatMap(([, entry]) => entry.differences(v));
+  const all = differences.flatMap(({ at, finding }): Deviation[] => {
+    const node = at === null || typeof at === 'string' ? at : at.key;
+    return finding === undefined ? [] : [{ severity: 'error', node, ...finding }];
+  });
+  return groupBy(all, ({ node }) => node ?? '');
+});
+
+/** Returns the deviations in the things that SQL applies. @param node its key; null for the whole cluster */
+export const sqlDeviations = (v: ClusterView, node: string | null): readonly Deviation[] =>
+  byNode(v).get(node ?? '') ?? [];

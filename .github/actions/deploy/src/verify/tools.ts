@@ -1,7 +1,7 @@
 import { hostPort, isIpv6 } from '#compiler/contract/address.ts';
 import type { ClusterJson, ToolService } from '#compiler/contract/cluster-json.ts';
-import { runsKeepalived, virtualIpHolders, virtualIpOf } from '../world/moving-address.ts';
-import { isProxy, KEEPALIVED, openedPorts, type Placement, placementsOf } from '../world/place.ts';
+import { isProxy, KEEPALIVED, openedPorts, type Placement, placementsOf } from '../world/placement.ts';
+import { runsKeepalived, virtualIpHolders, virtualIpOf } from '../world/virtual-ip.ts';
 import { machineAt, nodeAnswers, nodeKey, reachedMachines, type World } from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
 

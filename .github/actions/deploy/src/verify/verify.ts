@@ -1,17 +1,17 @@
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
-import { releaseWithoutBuild } from '#compiler/releases/order.ts';
+import { releaseWithoutBuild } from '#compiler/releases/compare.ts';
 import { CLOCK_FIX, clockOffsetFromFrontends } from '../conditions/clock.ts';
-import { fixText } from '../conditions/fix.ts';
+import { fixText } from '../conditions/condition.ts';
+import { type ClusterView, neverRan, readOnlyView, roleDiffers } from '../world/cluster-view.ts';
+import { isTimedOutAnswer } from '../world/liveness.ts';
 import {
   declaredAndShownPorts,
   declaredEndpoint,
   isComputeService,
   nodeIdentity,
   nodeServicesOf,
-} from '../world/place.ts';
-import { leaderRow, nodeKindOfRow, rowEndpoint } from '../world/row.ts';
-import { type ClusterView, neverRan, readOnlyView, roleDiffers } from '../world/situation.ts';
-import { isTimedOutAnswer } from '../world/slow-answer.ts';
+} from '../world/placement.ts';
+import { leaderRow, nodeKindOfRow, rowEndpoint } from '../world/rows.ts';
 import { answeredByForeignFe, markerOfOtherCluster, type UndeclaredRow, undeclaredRows } from '../world/strangers.ts';
 import {
   type BackendRow,
@@ -24,15 +24,12 @@ import {
   nodeKey,
   type World,
 } from '../world/world.ts';
-import { blacklistDeviations } from './blacklisted.ts';
-import { sqlDeviations } from './by-sql.ts';
-import { unexpectedRowChanges } from './changed.ts';
+import { blacklistDeviations, describeDrainProgress, lostDataDeviations } from './backends.ts';
 import type { Deviation, DeviationKind } from './deviation.ts';
-import { describeDrainProgress } from './drain-pace.ts';
-import { lostDataDeviations } from './lost-data.ts';
-import { setByHandDeviations, unreadSettingDeviations } from './settings.ts';
+import { setByHandDeviations, sqlDeviations, unreadSettingDeviations } from './settings.ts';
 import { roughDuration } from './time-span.ts';
 import { toolDeviations } from './tools.ts';
+import { unexpectedRowChanges } from './unexpected-changes.ts';
 
 /**
  * Journal entries that a follower may lag behind. A row shows the position of the last heartbeat, up to 5 s ago, and a

@@ -1,4 +1,4 @@
-import { parseBooleanWord } from '#compiler/rules/truth-word.ts';
+import { parseBooleanWord } from '#compiler/forms/value-kinds.ts';
 
 const NEWER_JAVA_OPTS = ['JAVA_OPTS_FOR_JDK_11', 'JAVA_OPTS_FOR_JDK_9_AND_LATER', 'JAVA_OPTS_FOR_JDK_9'];
 

@@ -1,6 +1,6 @@
 import type { BeService, FeService } from '#compiler/contract/cluster-json.ts';
-import { isComputeService } from './place.ts';
-import type { ClusterNode } from './situation.ts';
+import type { ClusterNode } from './cluster-view.ts';
+import { isComputeService } from './placement.ts';
 import type { DataCopy, ObservedMachine } from './world.ts';
 
 /** A data folder that is to move. Only the mount's source changes: the container sees no difference. */

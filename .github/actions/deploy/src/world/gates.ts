@@ -1,12 +1,11 @@
-import { joinWithAnd, plural } from '#compiler/diagnostics/counted.ts';
+import { joinWithAnd, plural } from '#compiler/diagnostics/wording.ts';
 import { blacklistingsOf, unreadBlacklists } from './blacklists.ts';
-import { movedBackends } from './moved-machines.ts';
-import { isVoter } from './row.ts';
-import type { BeNode, ClusterView } from './situation.ts';
 import {
   allBackends,
   allFrontends,
+  type BeNode,
   blacklistedBackends,
+  type ClusterView,
   hasLostData,
   holdsNoTablets,
   isComputeNode,
@@ -16,7 +15,9 @@ import {
   undeclaredBackendRows,
   unhealthyBackends,
   unhealthyTabletBaseline,
-} from './situation.ts';
+} from './cluster-view.ts';
+import { movedBackends } from './moved-machines.ts';
+import { isVoter } from './rows.ts';
 import { type BackendRow, type FrontendRow, hasMetadataOfDroppedFe } from './world.ts';
 
 interface OneNode {

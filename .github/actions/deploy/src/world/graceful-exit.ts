@@ -1,6 +1,5 @@
-import { isAtLeast } from '#compiler/releases/order.ts';
+import { isAtLeast } from '#compiler/releases/compare.ts';
 import { FIRST_RELEASE_WITH } from '#compiler/releases/release-table.ts';
-import { nodeStatement, type Operation, stopsService } from './operation.ts';
 import {
   type ClusterNode,
   type ClusterView,
@@ -8,7 +7,8 @@ import {
   isNodeDown,
   isNodeUp,
   observedReleases,
-} from './situation.ts';
+} from './cluster-view.ts';
+import { nodeStatement, type Operation, stopsService } from './operation.ts';
 
 /**
  * Returns the operations that stop this FE, changed so that no client is cut off: the FE finishes its queries, and a

@@ -1,11 +1,14 @@
-import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { TOOL_DATA_FOLDERS } from '#compiler/contract/tool-data.ts';
-import { updateFeData } from './change-world.ts';
+import {
+  type ClusterJson,
+  type CompiledHost,
+  type ServiceName,
+  TOOL_DATA_FOLDERS,
+} from '#compiler/contract/cluster-json.ts';
+import { EMPTY_FE_DATA, updateFeData } from './build-world.ts';
 import type { DataMove } from './data-moves.ts';
-import { EMPTY_FE_DATA } from './fresh-world.ts';
 import type { SafetyGate } from './gates.ts';
 import { memoize } from './memoize.ts';
-import { allServicesOf, nodeServicesOf, undeclaredStorageFolders } from './place.ts';
+import { allServicesOf, nodeServicesOf, undeclaredStorageFolders } from './placement.ts';
 import {
   type BeData,
   type Container,

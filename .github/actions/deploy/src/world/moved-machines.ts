@@ -1,8 +1,4 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { missesHeartbeats, newestHeartbeat } from './heartbeat.ts';
-import { memoize } from './memoize.ts';
-import { backendPlacementOf, nodeServicesOf, placementsOf } from './place.ts';
-import { renamedRows } from './renamed.ts';
 import {
   type BeNode,
   type ClusterNode,
@@ -12,7 +8,11 @@ import {
   isComputeNode,
   isFrontend,
   isSelectedAndReachable,
-} from './situation.ts';
+} from './cluster-view.ts';
+import { renamedRows } from './host-names.ts';
+import { missesHeartbeats, newestHeartbeat } from './liveness.ts';
+import { memoize } from './memoize.ts';
+import { backendPlacementOf, nodeServicesOf, placementsOf } from './placement.ts';
 import { type BackendRow, type FrontendRow, IPV4_MAPPED_PREFIX, machineAt, type World } from './world.ts';
 
 /**

@@ -1,12 +1,12 @@
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { afterHeartbeats } from './after-heartbeats.ts';
+import { updateMachine } from './build-world.ts';
 import { settingValueKeys } from './by-sql/settings.ts';
-import { updateMachine } from './change-world.ts';
+import { afterHeartbeats } from './cluster-model.ts';
+import { type MutableRunMemory, metadataImagesByFrontend } from './cluster-view.ts';
 import type { SafetyGate } from './gates.ts';
 import { type MachineOperation, machineOperationKind } from './machine-operations.ts';
-import { nodeIdentity, type Placement } from './place.ts';
+import { nodeIdentity, type Placement } from './placement.ts';
 import { withoutEndedProcesses } from './setting-drift.ts';
-import { type MutableRunMemory, metadataImagesByFrontend } from './situation.ts';
 import { type BlacklistStatement, type SqlStatement, statementKind } from './sql-operations.ts';
 import { nodeKey, type World } from './world.ts';
 

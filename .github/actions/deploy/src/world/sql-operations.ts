@@ -1,10 +1,16 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { withBlacklistEntry } from './blacklists.ts';
+import {
+  newBackendRow,
+  newFrontendRow,
+  updateBackendRow,
+  updateFeData,
+  updateMachine,
+  updateRows,
+  withNewLeader,
+} from './build-world.ts';
 import { type SqlEntryStatement, sqlEntries } from './by-sql/table.ts';
-import { updateBackendRow, updateFeData, updateMachine, updateRows, withNewLeader } from './change-world.ts';
-import { newBackendRow, newFrontendRow } from './fresh-world.ts';
-import type { MetadataImagePhase } from './situation.ts';
-import type { World } from './world.ts';
+import type { MetadataImagePhase } from './cluster-view.ts';
 import {
   type BackendRow,
   type BlacklistEntry,
@@ -13,6 +19,7 @@ import {
   IPV4_MAPPED_PREFIX,
   isBackendAt,
   type UpgradeSwitches,
+  type World,
 } from './world.ts';
 
 /** One kind of statement. `Fields` are its properties besides `kind`. */

@@ -1,8 +1,14 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import {
+  allFrontends,
+  type ClusterNode,
+  type ClusterView,
+  isComputeNode,
+  undeclaredBackendRows,
+} from './cluster-view.ts';
+import { renamedRows } from './host-names.ts';
 import { memoize } from './memoize.ts';
-import { renamedRows } from './renamed.ts';
-import { nodeKindOfRow, rowEndpoint } from './row.ts';
-import { allFrontends, type ClusterNode, type ClusterView, isComputeNode, undeclaredBackendRows } from './situation.ts';
+import { nodeKindOfRow, rowEndpoint } from './rows.ts';
 import type { BackendRow, DeployMarker, FrontendRow, ObservedMachine } from './world.ts';
 
 /** Returns the machine's deploy marker if another cluster wrote it; null if the machine is free or in this cluster. */

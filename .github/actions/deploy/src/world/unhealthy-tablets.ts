@@ -1,5 +1,5 @@
+import { allBackends, blacklistedBackends, type ClusterView, isNodeUp } from './cluster-view.ts';
 import { majority, maxBackendsDown } from './gates.ts';
-import { allBackends, blacklistedBackends, type ClusterView, isNodeUp } from './situation.ts';
 
 /** A tablet that StarRocks has yet to repair or to move. */
 export interface UnhealthyTablet {

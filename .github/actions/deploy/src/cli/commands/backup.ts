@@ -1,11 +1,9 @@
 import { Option } from 'commander';
-import { listBackups } from '../../backup/list-backups.ts';
-import { backupListText } from '../../backup/list-text.ts';
-import { backupMetricRules } from '../../backup/tell-prometheus.ts';
-import { readDesiredState } from '../../repository/desired.ts';
+import { backupMetricRules } from '../../backup/backup-metrics.ts';
+import { backupListText, listBackups } from '../../backup/list-backups.ts';
+import { readDesiredState } from '../../repository/desired-state.ts';
 import { nonEmptyValue, OPTION, timeoutsOption, withClusterOptions } from '../options.ts';
-import { runInTerminal } from '../run-in-terminal.ts';
-import { type TerminalOptions, verbInputFromOptions } from '../terminal-options.ts';
+import { runInTerminal, type TerminalOptions, verbInputFromOptions } from '../run-in-terminal.ts';
 import { verbCommand } from '../verb-command.ts';
 
 export const BACKUP_COMMAND = verbCommand('backup', {

@@ -4,23 +4,28 @@ import { $ } from 'zx/core';
 import { compileNow } from '#compiler/command/compile-command.ts';
 import { enclosingClusterFolder } from '#compiler/command/find-clusters.ts';
 import { mysqlCommand } from '#compiler/emit/mysql-command.ts';
-import { MACHINE_CONDITIONS } from '../../conditions/conditions.ts';
+import { MACHINE_CONDITIONS } from '../../conditions/all-conditions.ts';
 import { untrustedHostNames } from '../../diagnose/host-keys.ts';
 import { DeployError, nullOnDeployError } from '../../error.ts';
-import { ownerFiles } from '../../install/own-files.ts';
+import { ownerFiles } from '../../install/owner-files.ts';
 import type { RunReport } from '../../report/run-report.ts';
-import { readDesiredState } from '../../repository/desired.ts';
-import { assertGeneratedIsFresh } from '../../repository/freshness.ts';
+import { assertGeneratedIsFresh } from '../../repository/check-generated.ts';
+import { readDesiredState } from '../../repository/desired-state.ts';
 import { readKnownHosts } from '../../repository/known-hosts-file.ts';
 import { MachineExaminer } from '../../run/examine.ts';
-import { prepareRunWithoutSql } from '../../run/start.ts';
+import { prepareRunWithoutSql } from '../../run/prepare-run.ts';
 import { visibleText } from '../../safe-text/visible.ts';
-import { virtualIpOf } from '../../world/moving-address.ts';
+import { virtualIpOf } from '../../world/virtual-ip.ts';
 import { askYesNo } from '../ask.ts';
+import { printNotice } from '../output.ts';
 import { prepareMachines } from '../prepare-machines.ts';
-import { isPlanRefused, runInTerminal } from '../run-in-terminal.ts';
-import { printNotice } from '../say.ts';
-import { runWithProgress, type TerminalOptions, verbInputFromOptions } from '../terminal-options.ts';
+import {
+  isPlanRefused,
+  runInTerminal,
+  runWithProgress,
+  type TerminalOptions,
+  verbInputFromOptions,
+} from '../run-in-terminal.ts';
 import { verbCommand } from '../verb-command.ts';
 import { trustHostKeys } from './trust.ts';
 

@@ -1,8 +1,8 @@
-import { readDesiredState } from '../../repository/desired.ts';
+import { readDesiredState } from '../../repository/desired-state.ts';
 import { destroyCommands } from '../../run/destroy-commands.ts';
+import { hostsInOption } from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
 import { OPTION } from '../options.ts';
-import { hostsInOption } from '../site.ts';
 
 export const DESTROY_COMMAND: CommandDefinition = {
   name: 'destroy',

@@ -1,18 +1,18 @@
-import { plural } from '#compiler/diagnostics/counted.ts';
+import { plural } from '#compiler/diagnostics/wording.ts';
 import { DeployError, type Problem } from '../../error.ts';
 import { runAttached, stopAttached } from '../../machine/attached.ts';
-import { addressRangeText } from '../../report/address-range.ts';
+import { addressRangeText } from '../../report/addresses.ts';
 import { mergeNotes, problemNote } from '../../report/note.ts';
 import { noteInLog } from '../../report/note-log.ts';
 import { visibleLine } from '../../safe-text/visible.ts';
-import type { StreamedCommand } from '../../ssh/connect.ts';
-import { shellQuote } from '../../ssh/quote.ts';
-import type { ConnectionPool } from '../../ssh/reach.ts';
-import { allServicesOf } from '../../world/place.ts';
+import type { StreamedCommand } from '../../ssh/connection.ts';
+import type { ConnectionPool } from '../../ssh/connection-pool.ts';
+import { shellQuote } from '../../ssh/shell-text.ts';
+import { allServicesOf } from '../../world/placement.ts';
+import { type ClusterAccessOptions, findTargetMachines, openUserPool, type TargetMachine } from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
-import { LineSplitter, writeWithBackpressure } from '../named-lines.ts';
 import { ADDRESS_HELP, nonEmptyValue, OPTION, withAddressLoginOptions } from '../options.ts';
-import { type ClusterAccessOptions, findTargetMachines, openUserPool, type TargetMachine } from '../site.ts';
+import { LineSplitter, writeWithBackpressure } from '../output.ts';
 
 export const EXEC_COMMAND: CommandDefinition = {
   name: 'exec',

@@ -1,10 +1,10 @@
-import { auditRecordText } from '../../report/history-text.ts';
-import { problemText } from '../../report/problem-text.ts';
-import { readRunHistory } from '../../run/history.ts';
-import { prepareRunWithoutSql } from '../../run/start.ts';
+import { auditRecordText } from '../../report/audit-record.ts';
+import { problemText } from '../../report/note-log.ts';
+import { readRunHistory } from '../../run/audit-records.ts';
+import { prepareRunWithoutSql } from '../../run/prepare-run.ts';
 import type { CommandDefinition } from '../command.ts';
 import { withReportOptions } from '../options.ts';
-import { type TerminalOptions, verbInputFromOptions } from '../terminal-options.ts';
+import { type TerminalOptions, verbInputFromOptions } from '../run-in-terminal.ts';
 
 export const HISTORY_COMMAND: CommandDefinition = {
   name: 'history',

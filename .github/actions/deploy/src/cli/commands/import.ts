@@ -1,6 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { CompilerRefusal } from '#compiler/command/finish.ts';
+import { CompilerRefusal } from '#compiler/command/command-io.ts';
 import {
   type ImportOptions,
   importFiles,
@@ -8,19 +8,17 @@ import {
   writeImportedFile,
 } from '#compiler/command/import-command.ts';
 import { compile } from '#compiler/compile.ts';
-import { renderForTerminal } from '#compiler/diagnostics/terminal.ts';
+import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { DeployError } from '../../error.ts';
 import { importRunningCluster } from '../../look/cluster-yaml.ts';
-import { fetchHostKey } from '../../ssh/fetch-host-key.ts';
+import { fetchHostKey } from '../../ssh/host-key.ts';
 import { type KnownHosts, knownKeysOf } from '../../ssh/known-hosts.ts';
-import { addHostKeys } from '../add-host-keys.ts';
 import { canAsk } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
-import { FIRST_CONTACT_TIMEOUT_S } from '../first-look.ts';
-import { scanAndConfirmHostKeys } from '../learn-keys.ts';
+import { addHostKeys, readProjectAndUserKnownHosts, scanAndConfirmHostKeys } from '../host-keys.ts';
+import { FIRST_CONTACT_TIMEOUT_S } from '../new-cluster.ts';
 import { withLookOptions } from '../options.ts';
-import { readProjectAndUserKnownHosts } from '../own-known-hosts.ts';
-import { terminalColour } from '../terminal-options.ts';
+import { terminalColour } from '../run-in-terminal.ts';
 import { inspectCluster, type LookOptions } from './look.ts';
 
 export const IMPORT_COMMAND: CommandDefinition = {

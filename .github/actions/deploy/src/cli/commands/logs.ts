@@ -1,15 +1,214 @@
+import { setMaxListeners } from 'node:events';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Option } from 'commander';
 import { DeployError } from '../../error.ts';
-import { reportJson } from '../../report/json.ts';
-import { problemText } from '../../report/problem-text.ts';
+import { runAttached, stopAttached } from '../../machine/attached.ts';
+import followScript from '../../machine/follow.sh';
+import { inventoryMachines } from '../../machine/inventory.ts';
+import { problemText } from '../../report/note-log.ts';
+import { reportJson } from '../../report/run-report.ts';
 import { runVerdict } from '../../report/verdict.ts';
+import { readDesiredState } from '../../repository/desired-state.ts';
+import { maskedValues } from '../../repository/secrets.ts';
+import { createRedactor } from '../../safe-text/redact.ts';
 import { visibleLine, visibleText } from '../../safe-text/visible.ts';
-import { type FollowOptions, followLogs } from '../follow-logs.ts';
+import type { ConnectionPool } from '../../ssh/connection-pool.ts';
+import { minifyScript, shellQuote } from '../../ssh/shell-text.ts';
+import { allServicesOf } from '../../world/placement.ts';
+import {
+  type ClusterAccessOptions,
+  findTargetMachines,
+  openUserPool,
+  type TargetMachine,
+  trustedHostKeys,
+} from '../cluster-access.ts';
 import { ADDRESS_HELP, nonEmptyValue, withAddressLoginOptions, withReportOptions } from '../options.ts';
-import { exitCodeOfReport, runWithProgress, type TerminalOptions } from '../terminal-options.ts';
+import { LineSplitter, writeWithBackpressure } from '../output.ts';
+import { exitCodeOfReport, runWithProgress, type TerminalOptions } from '../run-in-terminal.ts';
+import { loadUserKeys } from '../user-keys.ts';
 import { verbCommand } from '../verb-command.ts';
+
+interface FollowOptions extends ClusterAccessOptions {
+  readonly service?: string;
+  /** Only lines with this text, in upper or lower case. */
+  readonly grep?: string;
+}
+
+/** Earlier lines to print first, so that the screen is not empty. */
+const INITIAL_LINES = 10;
+const PAUSE_MS = 2000;
+
+/** Errors that are worth a retry. A refused login is not among them. */
+const TRANSIENT_CODES = /^E_(UNREACHABLE|CONNECTION_LOST|CONNECTION_REFUSED_EARLY|SSH_TIMEOUT|SSH_CHANNEL)$/;
+
+/** A log on a machine. */
+interface LogSource {
+  readonly machine: TargetMachine;
+  /** `starrocks-fe`; `fe` where no cluster.yaml names it. */
+  readonly name: string;
+  /** Prints the log from a point on: `--tail LINES`, or `--since TIME`. */
+  readonly command: (from: string, value: string) => string;
+}
+
+/**
+ * Prints new lines of all chosen logs until Ctrl-C, with machine and service before them. Goes on after a restart of a
+ * node and after a lost connection.
+ * @returns the exit code: 1 if no log could be read
+ */
+async function followLogs(options: FollowOptions): Promise<number> {
+  const machines = await findTargetMachines(options);
+  const all = options.address === undefined ? declaredLogs(machines) : await discoverLogs(machines, options);
+  const { service } = options;
+  const sources = all.filter(({ name }) => service === undefined || name === service);
+  if (sources.length === 0) throw noSource(all);
+  const reach = await openUserPool(options);
+  const ended = new AbortController();
+  // Each log listens, and Node warns of a leak above ten.
+  setMaxListeners(0, ended.signal);
+  const stop = () => ended.abort();
+  process.once('SIGINT', stop).once('SIGTERM', stop);
+  // The reader has closed the pipe (`| head`).
+  process.stdout.once('close', stop);
+  const redacted = createRedactor(
+    options.address === undefined ? maskedValues(await readDesiredState(options.generated), process.env) : [],
+  );
+  const text = options.grep?.toLowerCase() ?? '';
+  const keep = (line: string) => (line.toLowerCase().includes(text) ? redacted(line) : null);
+  const labels = sources.map(({ machine, name }) => `${machine.access.address} ${name.replace(/^starrocks-/, '')}`);
+  const columns = Math.max(...labels.map(({ length }) => length));
+  try {
+    const read = await Promise.all(
+      sources.map((source, at) =>
+        follow(source, { reach, signal: ended.signal, label: (labels[at] ?? '').padEnd(columns), keep }),
+      ),
+    );
+    return read.includes(true) ? 0 : 1;
+  } finally {
+    process.removeListener('SIGINT', stop).removeListener('SIGTERM', stop);
+    process.stdout.removeListener('close', stop);
+    reach.close();
+  }
+}
+
+const declaredLogs = (machines: readonly TargetMachine[]): LogSource[] =>
+  machines.flatMap(machine =>
+    (machine.host === null ? [] : allServicesOf(machine.host)).map(({ name }) => ({
+      machine,
+      name,
+      command: logOf(name),
+    })),
+  );
+
+const logOf = (container: string) => (from: string, value: string) =>
+  ['sh -c', shellQuote(minifyScript(followScript)), 'sh', ...[container, from, value].map(shellQuote)].join(' ');
+
+/** Where no cluster.yaml names the nodes, each machine is asked for those that run there. */
+async function discoverLogs(machines: readonly TargetMachine[], options: FollowOptions): Promise<LogSource[]> {
+  const addresses = machines.map(({ access }) => access.address);
+  const { sshUser: user, sshPort: port } = options;
+  const ssh = {
+    user,
+    port,
+    credentials: await loadUserKeys(options.identity),
+    knownHosts: await trustedHostKeys(options),
+  };
+  const seen = await inventoryMachines(addresses, ssh);
+  return machines.flatMap(machine => {
+    const answer = seen[machine.access.address];
+    if (answer?.known !== true) {
+      process.stderr.write(`${machine.access.address}: ${visibleText(answer?.reason ?? 'not asked')}\n`);
+      return [];
+    }
+    return answer.value.nodes.map(({ kind, container, home }) => {
+      const file = shellQuote(`${home}/log/${kind === 'fe' ? 'fe.log' : `${kind}.INFO`}`);
+      const command = container === null ? () => `tail -n ${INITIAL_LINES} -F ${file}` : logOf(container.name);
+      return { machine, name: kind, command };
+    });
+  });
+}
+
+interface Reading {
+  readonly reach: ConnectionPool;
+  readonly signal: AbortSignal;
+  readonly label: string;
+  /** Returns the line as it may be shown; null for one that is not wanted. */
+  readonly keep: (line: string) => string | null;
+}
+
+/** A line of `docker logs --timestamps`: the time, then the text. */
+const TIMED = /^(\d{4}-\d\d-\d\dT[\d:.]+Z) ?(.*)$/s;
+
+/** How many timestamps are kept, to drop the lines that Docker repeats after a reconnect. */
+const REMEMBERED_LINES = 20_000;
+
+/** @returns whether the log could be read */
+async function follow(source: LogSource, { reach, signal, label, keep }: Reading): Promise<boolean> {
+  const seen = new Set<string>();
+  let last = '';
+  let complaint = '';
+  const say = (text: string) => void process.stderr.write(`${label}  ${text}\n`);
+  const take = (line: string) => {
+    const [, at, text = line] = TIMED.exec(line) ?? [];
+    if (at === undefined ? line === complaint : seen.has(at)) return;
+    if (at === undefined) complaint = line;
+    else {
+      seen.add(at);
+      if (at > last) last = at;
+      if (seen.size > REMEMBERED_LINES) for (const old of [...seen].slice(0, REMEMBERED_LINES / 2)) seen.delete(old);
+    }
+    const kept = keep(text);
+    return kept === null ? undefined : writeWithBackpressure(process.stdout, `${label}  ${visibleLine(kept)}\n`);
+  };
+  for (let isLost = false, hasRead = false; ; ) {
+    const lines = new LineSplitter(take);
+    try {
+      const { access } = source.machine;
+      const command = last === '' ? source.command('--tail', String(INITIAL_LINES)) : source.command('--since', last);
+      const connection = await reach.connect(access);
+      const running = await runAttached(
+        connection,
+        { command, sudo: access.sudo, life: 'tied' },
+        { stdout: lines, stderr: lines },
+      );
+      if (isLost) say('connected again');
+      isLost = false;
+      hasRead = true;
+      const stop = () => stopAttached(running);
+      signal.addEventListener('abort', stop);
+      await Promise.race([running.exitCode, aborted(signal)]).finally(() => signal.removeEventListener('abort', stop));
+    } catch (error) {
+      if (!(error instanceof DeployError)) throw error;
+      if (!TRANSIENT_CODES.test(error.problem.code)) {
+        process.stderr.write(`${problemText(error.problem)}\n`);
+        return hasRead;
+      }
+      if (!isLost && !signal.aborted) say(`${visibleText(error.problem.message)} Trying again until Ctrl-C.`);
+      isLost = true;
+    }
+    if (signal.aborted) return hasRead;
+    await sleep(PAUSE_MS, undefined, { signal }).catch(() => undefined);
+    if (signal.aborted) return hasRead;
+  }
+}
+
+/** Resolves shortly after the signal, so that a machine that hangs cannot keep this program running. */
+const aborted = (signal: AbortSignal): Promise<void> =>
+  new Promise(done => {
+    if (signal.aborted) done();
+    else signal.addEventListener('abort', () => setTimeout(done, 500), { once: true });
+  });
+
+const noSource = (all: readonly LogSource[]): DeployError =>
+  new DeployError({
+    code: 'E_UNKNOWN_SERVICE',
+    message: 'None of these machines has such a service.',
+    hint:
+      all.length === 0
+        ? 'Choose other machines.'
+        : `Choose among ${[...new Set(all.map(({ name }) => name))].join(', ')}.`,
+  });
 
 export const LOGS_COMMAND = verbCommand('logs', {
   group: 'look',

@@ -1,23 +1,20 @@
 import { Option } from 'commander';
-import { capitalize } from '#compiler/diagnostics/capital.ts';
-import { plural } from '#compiler/diagnostics/counted.ts';
+import { capitalize, plural } from '#compiler/diagnostics/wording.ts';
 import { DeployError } from '../../error.ts';
 import { assessCluster, type ClusterAssessment } from '../../look/assessment.ts';
 import { assessmentPage } from '../../look/page.ts';
-import { inventoryMachines } from '../../machine/inventory-machines.ts';
+import { inventoryMachines } from '../../machine/inventory.ts';
 import type { InventoryByAddress, RunningNode } from '../../machine/machine-seen.ts';
 import type { KnownHosts } from '../../ssh/known-hosts.ts';
-import type { ClusterSurvey } from '../../starrocks/cluster-seen.ts';
 import { SURVEY_LIMITS, surveyCluster } from '../../starrocks/survey.ts';
+import type { ClusterSurvey } from '../../starrocks/survey-types.ts';
 import { unknown } from '../../world/world.ts';
+import { parseFeAddress, withPasswordPrompt } from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
-import { parseFeAddress } from '../fe-address.ts';
+import { readProjectAndUserKnownHosts } from '../host-keys.ts';
 import { withLookOptions } from '../options.ts';
-import { loadUserKeys } from '../own-keys.ts';
-import { readProjectAndUserKnownHosts } from '../own-known-hosts.ts';
-import { runInTerminal } from '../run-in-terminal.ts';
-import { withPasswordPrompt } from '../starrocks-login.ts';
-import { type TerminalOptions, terminalColour } from '../terminal-options.ts';
+import { runInTerminal, type TerminalOptions, terminalColour } from '../run-in-terminal.ts';
+import { loadUserKeys } from '../user-keys.ts';
 
 export const LOOK_COMMAND: CommandDefinition = {
   name: 'look',

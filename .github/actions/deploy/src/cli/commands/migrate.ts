@@ -1,32 +1,32 @@
 import { copyFileSync, existsSync, lstatSync, readFileSync, rmSync } from 'node:fs';
 import { $ } from 'zx/core';
+import { writeFileAtomically } from '#compiler/command/command-io.ts';
 import { readCompiledConf } from '#compiler/command/compiled-folder.ts';
 import { findClusters } from '#compiler/command/find-clusters.ts';
-import { writeFileAtomically } from '#compiler/command/write-whole.ts';
 import { compile } from '#compiler/compile.ts';
-import { plural } from '#compiler/diagnostics/counted.ts';
-import { renderForTerminal } from '#compiler/diagnostics/terminal.ts';
+import { renderForTerminal } from '#compiler/diagnostics/render.ts';
+import { plural } from '#compiler/diagnostics/wording.ts';
 import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError } from '../../error.ts';
 import { type Migration, planMigration } from '../../install/migration.ts';
-import { ownerFiles, vsCodeFiles } from '../../install/own-files.ts';
-import { runningProgramOrigin, runningProgramPath, runningRelease } from '../../install/own-program.ts';
+import { ownerFiles, vsCodeFiles } from '../../install/owner-files.ts';
 import { ORIGIN_PATH, originFileText, PROGRAM_PATH, SCHEMA_PATH } from '../../install/program-files.ts';
-import { readBytesIfExists } from '../../install/read-if-there.ts';
+import { readBytesIfExists } from '../../install/read-if-exists.ts';
 import type { TextsByPath } from '../../install/release.ts';
 import {
   compileWithProgram,
   isFromTemplate,
   NO_ORIGIN_HINT,
   reviewWithProgram,
+  workflowPatch,
 } from '../../install/repository-update.ts';
+import { runningProgramOrigin, runningProgramPath, runningRelease } from '../../install/running-program.ts';
 import { type TemplateCommit, templateFiles } from '../../install/template.ts';
-import { workflowPatch } from '../../install/update-plan.ts';
 import { visibleText } from '../../safe-text/visible.ts';
 import { confirmWriting } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
-import { printLine } from '../say.ts';
-import { terminalColour } from '../terminal-options.ts';
+import { printLine } from '../output.ts';
+import { terminalColour } from '../run-in-terminal.ts';
 
 export const MIGRATE_COMMAND: CommandDefinition = {
   name: 'migrate',

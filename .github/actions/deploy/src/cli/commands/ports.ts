@@ -1,15 +1,34 @@
-import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { plural } from '#compiler/diagnostics/counted.ts';
-import { DeployError } from '../../error.ts';
-import { problemText } from '../../report/problem-text.ts';
-import { readDesiredState } from '../../repository/desired.ts';
-import { assertGeneratedIsFresh } from '../../repository/freshness.ts';
+import { readFile } from 'node:fs/promises';
+import { writeFileAtomically } from '#compiler/command/command-io.ts';
+import { readCompiledConf } from '#compiler/command/compiled-folder.ts';
+import { compile } from '#compiler/compile.ts';
+import type {
+  BeIndex,
+  BePorts,
+  BeService,
+  ClusterJson,
+  CompiledHost,
+  FePorts,
+  FeService,
+} from '#compiler/contract/cluster-json.ts';
+import { plural } from '#compiler/diagnostics/wording.ts';
+import { formatUnchecked } from '#compiler/forms/format.ts';
+import { beLabel, isEphemeralPort } from '#compiler/ports/names.ts';
+import { rewritePorts, type WantedPorts } from '#compiler/ports/rewrite.ts';
+import { decodeText } from '#compiler/source/decode.ts';
+import { evaluateCondition, refusalsOfResults } from '../../conditions/condition.ts';
+import { isUndeployedMachine, PORTS_ARE_FREE } from '../../conditions/ports.ts';
+import { DeployError, type Problem } from '../../error.ts';
+import { observeCommand, parseObservation } from '../../machine/observation.ts';
+import { listenerBlocksAddress } from '../../machine/processes.ts';
+import { problemText } from '../../report/note-log.ts';
+import { assertGeneratedIsFresh } from '../../repository/check-generated.ts';
+import { readDesiredState } from '../../repository/desired-state.ts';
+import type { SshConnection } from '../../ssh/connection.ts';
+import { openedPorts } from '../../world/placement.ts';
+import { openUserPool } from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
-import { chooseFreePorts } from '../free-ports.ts';
-import { type DeployedMachinePorts, type NewMachinePorts, readTakenPorts } from '../occupied.ts';
 import { OPTION } from '../options.ts';
-import { openUserPool } from '../site.ts';
-import { writePorts } from '../write-ports.ts';
 
 export const PORTS_COMMAND: CommandDefinition = {
   name: 'ports',
@@ -68,4 +87,193 @@ async function ports(options: PortsOptions): Promise<number> {
         : ['No machine is new, and deployed nodes keep their ports.'];
   for (const line of found) process.stdout.write(`${line}\n`);
   return code;
+}
+
+/** A machine on which nothing of the cluster was ever started, and its TCP ports on which some program listens. */
+interface NewMachinePorts {
+  readonly host: CompiledHost;
+  readonly taken: ReadonlySet<number>;
+}
+
+/** A machine that has been deployed: its ports stay, so another program has to give way. */
+interface DeployedMachinePorts {
+  readonly problems: readonly Problem[];
+}
+
+/** Reads the sockets from /proc, so that the machine needs neither `ss` nor `netstat`. */
+const LISTENING = 'cat /proc/net/tcp /proc/net/tcp6 2>/dev/null; true';
+
+/** Asks a machine which ports are taken there. */
+export async function readTakenPorts(
+  host: CompiledHost,
+  cluster: ClusterJson,
+  connection: SshConnection,
+): Promise<NewMachinePorts | DeployedMachinePorts> {
+  const limits = { timeoutMs: cluster.timeouts.query * 1000, maxBytes: 64 * 2 ** 20 };
+  const asked = Date.now();
+  const answer = await connection.exec(observeCommand(host), limits);
+  const machine = parseObservation(host, cluster, answer, asked);
+  if (!isUndeployedMachine(machine, cluster)) {
+    const found = evaluateCondition(PORTS_ARE_FREE, {
+      host,
+      machine,
+      fleet: { desired: cluster, machines: new Map() },
+    });
+    return { problems: found === null ? [] : refusalsOfResults(host.address, [found]) };
+  }
+  const { stdout } = await connection.exec(LISTENING, limits);
+  const lines = stdout.split('\n');
+  const taken = lines.flatMap(line => {
+    const [, local, , state] = line.trim().split(/\s+/);
+    const [address = '', port = ''] = local?.split(':') ?? [];
+    return state === '0A' && listenerBlocksAddress(address, host.address) ? [Number.parseInt(port, 16)] : [];
+  });
+  return { host, taken: new Set(taken) };
+}
+
+interface Wanted {
+  readonly fe: Partial<FePorts>;
+  readonly be: { readonly address: string; readonly index: BeIndex; readonly ports: Partial<BePorts> }[];
+}
+
+/**
+ * Picks the next free port above each taken one: BE ports per host, FE ports for all FEs alike.
+ * @throws DeployError E_FE_PORT_TAKEN, E_NO_FREE_PORT
+ */
+export function chooseFreePorts(cluster: ClusterJson, fresh: readonly NewMachinePorts[]): Wanted {
+  const carriers = fresh.filter(({ host }) => host.fe !== null);
+  // All FEs share their ports, so none can move once one FE is deployed.
+  const fixed = carriers.length < cluster.hosts.filter(host => host.fe !== null).length;
+  const used = new Set(cluster.hosts.flatMap(host => host.be.flatMap(portsOf)));
+  const others = new Set(cluster.hosts.flatMap(host => portsOf(host.fe)));
+  const fe: Record<string, number> = {};
+  for (const [name, port] of Object.entries(cluster.fe_ports)) {
+    const taken = (candidate: number) => carriers.some(one => one.taken.has(candidate));
+    const squatted = carriers.find(one => one.taken.has(port));
+    if (squatted === undefined) continue;
+    if (fixed) throw fixedPort(name, port, squatted.host.address);
+    fe[name] = nextFree(
+      port,
+      candidate =>
+        taken(candidate) || used.has(candidate) || others.has(candidate) || Object.values(fe).includes(candidate),
+    );
+  }
+  const fePorts = new Set([...cluster.hosts.flatMap(host => portsOf(host.fe)), ...Object.values(fe)]);
+  const be = fresh.flatMap(({ host, taken }) => {
+    const own = new Set(host.be.flatMap(portsOf));
+    return host.be.flatMap(one => {
+      const moved: Record<string, number> = {};
+      for (const [name, port] of Object.entries(one.ports)) {
+        if (!taken.has(port)) continue;
+        moved[name] = nextFree(port, candidate => taken.has(candidate) || own.has(candidate) || fePorts.has(candidate));
+        own.add(moved[name]);
+      }
+      return Object.keys(moved).length === 0 ? [] : [{ address: host.address, index: one.index, ports: moved }];
+    });
+  });
+  return { fe, be };
+}
+
+/** Returns all ports of a service, including those that only its conf file names. */
+const portsOf = (service: BeService | FeService | null): number[] =>
+  service === null ? [] : Object.values(openedPorts(service));
+
+const HIGHEST = 65_535;
+
+function nextFree(port: number, taken: (candidate: number) => boolean): number {
+  for (let candidate = port + 1; candidate <= HIGHEST; candidate += 1)
+    if (!taken(candidate) && !isEphemeralPort(candidate)) return candidate;
+  throw new DeployError({
+    code: 'E_NO_FREE_PORT',
+    message: `No port above ${port} is free.`,
+    hint: 'Choose the ports yourself.',
+  });
+}
+
+const fixedPort = (name: string, port: number, host: string): DeployError =>
+  new DeployError({
+    code: 'E_FE_PORT_TAKEN',
+    host,
+    message: `${name} ${port} is in use on ${host}, but the deployed FEs use this port, and all FEs must use the same ports.`,
+    hint: 'Stop the program that uses it there, or give that machine no FE (`fe: none`).',
+  });
+
+/** The cluster file with other ports, and the places in it where a person has to write them. */
+interface RewrittenClusterFile {
+  readonly text: string;
+  readonly unplaced: readonly string[];
+}
+
+/**
+ * Returns the cluster file with these ports, after compiling it to check that the edit worked.
+ * @param before what the file compiles to now
+ * @param conf returns the lines of its conf files
+ * @throws DeployError E_NOT_WRITTEN
+ */
+export function withChangedPorts(
+  text: string,
+  wanted: WantedPorts,
+  before: ClusterJson,
+  conf?: () => string,
+): RewrittenClusterFile {
+  const { text: next, unplaced } = rewritePorts(formatUnchecked(text), wanted);
+  const { clusterJson, diagnostics } = compile({
+    file: 'cluster.yaml',
+    text: next,
+    previous: JSON.stringify(before),
+    ...(conf === undefined ? {} : { conf }),
+  });
+  const placed = {
+    fe: unplaced.includes('defaults') ? {} : wanted.fe,
+    be: wanted.be.filter(({ address }) => !unplaced.includes(address)),
+  };
+  const why = clusterJson === null ? diagnostics[0]?.message : difference(before, clusterJson, placed);
+  if (why === undefined) return { text: next, unplaced };
+  throw new DeployError({
+    code: 'E_NOT_WRITTEN',
+    message: `The cluster file was not changed, because these ports cannot be written into it: ${why}`,
+    hint: `Write them yourself: ${describePorts(wanted).join('; ')}.`,
+  });
+}
+
+/** Returns the first port that the edited file gets wrong, as a sentence; undefined if all are right. */
+function difference(before: ClusterJson, after: ClusterJson, { fe, be }: WantedPorts): string | undefined {
+  const ports = { ...after.fe_ports };
+  for (const [name, port] of Object.entries(fe))
+    if (Object.entries(ports).every(one => one[0] !== name || one[1] !== port)) return `${name} would not be ${port}.`;
+  for (const host of after.hosts) {
+    const moved = be.filter(one => one.address === host.address);
+    const old = before.hosts.find(one => one.address === host.address)?.be ?? [];
+    for (const service of host.be) {
+      const own = moved.find(one => one.index === service.index);
+      if (moved.length > 0 && own === undefined) continue;
+      const should = { ...old.find(one => one.index === service.index)?.ports, ...own?.ports };
+      const wrong = Object.entries(service.ports).find(([name, port]) =>
+        Object.entries(should).some(one => one[0] === name && one[1] !== port),
+      );
+      if (wrong !== undefined) return `${host.address} would get ${wrong[0]} ${wrong[1]}.`;
+    }
+  }
+  return undefined;
+}
+
+export const describePorts = ({ fe, be }: WantedPorts): string[] => [
+  ...Object.entries(fe).map(([name, port]) => `all FEs: ${name} ${port}`),
+  ...be.flatMap(({ address, index, ports }) =>
+    Object.entries(ports).map(([name, port]) => `${address}, ${beLabel(index)}: ${name} ${port}`),
+  ),
+];
+
+/** Writes the ports into the cluster file. @returns the lines to print */
+async function writePorts(
+  { cluster: file, generated }: { readonly cluster: string; readonly generated: string },
+  wanted: WantedPorts,
+  before: ClusterJson,
+): Promise<string[]> {
+  const old = decodeText(await readFile(file));
+  const { text, unplaced } = withChangedPorts(old, wanted, before, () => readCompiledConf(generated));
+  if (text !== old) writeFileAtomically(file, text);
+  const shared = unplaced.map(place => `${place}: write these yourself, its entry is shared with others`);
+  const changed = text === old ? `${file} did not change.` : `${file} changed. Now run \`npm run compile\`.`;
+  return [...describePorts(wanted), ...shared, changed];
 }

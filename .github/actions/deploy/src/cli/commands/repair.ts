@@ -1,8 +1,13 @@
 /** The commands that do one operation by hand: `npm run repair -- VERB`. */
 
 import { nonEmptyValue } from '../options.ts';
-import { printReport, runInTerminal } from '../run-in-terminal.ts';
-import { exitCodeOfReport, runWithProgress, type TerminalOptions } from '../terminal-options.ts';
+import {
+  exitCodeOfReport,
+  printReport,
+  runInTerminal,
+  runWithProgress,
+  type TerminalOptions,
+} from '../run-in-terminal.ts';
 import { verbCommand, withChangeOptions } from '../verb-command.ts';
 
 export const RESTART_COMMAND = verbCommand('restart', { group: 'byHand' });

@@ -1,11 +1,15 @@
 import { Option } from 'commander';
-import { listBackups } from '../../backup/list-backups.ts';
-import { backupContentsText } from '../../backup/list-text.ts';
+import { backupContentsText, listBackups } from '../../backup/list-backups.ts';
 import { DeployError } from '../../error.ts';
 import { canAsk } from '../ask.ts';
 import { nonEmptyValue, OPTION, timeoutsOption, withClusterOptions } from '../options.ts';
-import { confirmAndRun, runInTerminal } from '../run-in-terminal.ts';
-import { exitCodeOfReport, type TerminalOptions, verbInputFromOptions } from '../terminal-options.ts';
+import {
+  confirmAndRun,
+  exitCodeOfReport,
+  runInTerminal,
+  type TerminalOptions,
+  verbInputFromOptions,
+} from '../run-in-terminal.ts';
 import { verbCommand } from '../verb-command.ts';
 
 export const RESTORE_COMMAND = verbCommand('restore', {

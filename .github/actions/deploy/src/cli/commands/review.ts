@@ -1,9 +1,9 @@
-import { reviewScreen } from '../../report/screen.ts';
+import { reviewScreen } from '../../report/run-screen.ts';
 import { reviewAgainstCommit } from '../../repository/compare-commits.ts';
 import { runProgram } from '../../run-program.ts';
 import type { CommandDefinition } from '../command.ts';
 import { OPTION } from '../options.ts';
-import { terminalColour } from '../terminal-options.ts';
+import { terminalColour } from '../run-in-terminal.ts';
 
 export const REVIEW_COMMAND: CommandDefinition = {
   name: 'review',

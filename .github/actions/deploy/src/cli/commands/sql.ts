@@ -1,19 +1,29 @@
+import { createInterface, type Interface } from 'node:readline';
 import { buffer } from 'node:stream/consumers';
-import { readDesiredState } from '../../repository/desired.ts';
+import { plural } from '#compiler/diagnostics/wording.ts';
+import { encodingOf } from '#compiler/source/decode.ts';
+import { lineNumberAt } from '#compiler/source/span.ts';
+import { DeployError } from '../../error.ts';
+import { problemText } from '../../report/note-log.ts';
+import { jsonRowFormatter, resultTable, tabSeparatedLine, verticalTable } from '../../report/sql-result.ts';
+import { readDesiredState } from '../../repository/desired-state.ts';
+import { visibleLine } from '../../safe-text/visible.ts';
+import type { ConnectionPool } from '../../ssh/connection-pool.ts';
 import { dialTcp } from '../../ssh/dial.ts';
-import type { ConnectionPool } from '../../ssh/reach.ts';
+import { type SqlValue, StatementError } from '../../starrocks/client.ts';
 import { type FeRoutes, LeaderSession } from '../../starrocks/leader-session.ts';
-import type { TypedStatement } from '../../starrocks/split-statements.ts';
-import { ROOT_USER } from '../../world/place.ts';
+import { findUnclosedPart, splitStatements, type TypedStatement } from '../../starrocks/split-statements.ts';
+import { ROOT_USER } from '../../world/placement.ts';
+import {
+  type ClusterAccessOptions,
+  feRoutesOverSsh,
+  openUserPool,
+  parseFeAddress,
+  withPasswordPrompt,
+} from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
-import { parseFeAddress } from '../fe-address.ts';
 import { ADDRESS_HELP, OPTION, USER_HELP } from '../options.ts';
-import { printNotice } from '../say.ts';
-import { type ClusterAccessOptions, feRoutesOverSsh, openUserPool } from '../site.ts';
-import { runAndPrintStatement, sqlErrorText } from '../sql-output.ts';
-import { runSqlPrompt } from '../sql-prompt.ts';
-import { parseSqlScript } from '../sql-script.ts';
-import { withPasswordPrompt } from '../starrocks-login.ts';
+import { printNotice, writeWithBackpressure } from '../output.ts';
 
 export const SQL_COMMAND: CommandDefinition = {
   name: 'sql',
@@ -129,4 +139,223 @@ async function siteOf(options: SqlOptions): Promise<Site> {
     timeoutMs: timeouts.query * 1000,
     reach,
   };
+}
+
+/** The replacement character, which a decoder writes for invalid bytes. */
+const LOST = '\ufffd';
+
+/**
+ * Reads a whole script before its first statement is sent. The last statement needs no semicolon.
+ * @param script the bytes of standard input, or the words of the command line
+ * @throws DeployError E_SQL_SCRIPT if characters would be lost, or if a quote, a comment or a `$$` body has no end
+ */
+export function parseSqlScript(script: Uint8Array | string): readonly TypedStatement[] {
+  const text = `${typeof script === 'string' ? checkedWords(script) : decoded(script)}\n;`;
+  const { statements, rest } = splitStatements(text);
+  if (rest === '') return statements;
+  const { sign, index } = findUnclosedPart(rest);
+  const line = lineNumberAt(text, text.length - rest.length + index);
+  throw refused(`The ${sign} in line ${line} is never closed.`, 'Close it, or look for one too many above it.');
+}
+
+/** Node has decoded the command line already, so only the trace of a wrong byte is left. */
+function checkedWords(words: string): string {
+  if (!words.includes(LOST)) return words;
+  throw refused(
+    'The statement on the command line is not UTF-8.',
+    'Set the terminal to UTF-8, or give the statement as standard input.',
+  );
+}
+
+function decoded(bytes: Uint8Array): string {
+  const encoding = encodingOf(bytes);
+  try {
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+  } catch {
+    const text = new TextDecoder(encoding).decode(bytes);
+    throw refused(
+      `Line ${lineNumberAt(text, text.indexOf(LOST))} of the script is not ${encoding.toUpperCase()}.`,
+      'Convert the script to UTF-8, for example with `iconv -f GBK -t UTF-8`.',
+    );
+  }
+}
+
+const refused = (message: string, hint: string): DeployError =>
+  new DeployError({ code: 'E_SQL_SCRIPT', message: `${message} Nothing was sent.`, hint });
+
+/** `table` for a person, the others for programs. */
+export type SqlOutputFormat = 'table' | 'tabs' | 'json';
+
+type Row = readonly SqlValue[];
+type Rows = AsyncIterator<Row>;
+
+/** Rows that are held in memory before they are printed. */
+const BATCH_ROWS = 1000;
+
+/**
+ * Runs a statement and prints what it returns.
+ * @param signal ends the printing
+ * @throws StatementError, DeployError
+ */
+async function runAndPrintStatement(
+  session: LeaderSession,
+  statement: TypedStatement,
+  form: SqlOutputFormat,
+  signal?: AbortSignal,
+): Promise<void> {
+  const begun = performance.now();
+  const { columns, affected, rows } = await session.run(statement.sql);
+  const took = () => `(${((performance.now() - begun) / 1000).toFixed(2)} s)\n`;
+  if (columns === null) return form === 'table' ? print(`OK, ${plural(affected, 'row')} changed ${took()}`) : undefined;
+  const all = rows[Symbol.asyncIterator]();
+  const some = () => nextRows(all, signal);
+  if (form === 'tabs') {
+    await print(tabSeparatedLine(columns));
+    for (let part = await some(); part.length > 0; part = await some())
+      await print(part.map(tabSeparatedLine).join(''));
+  } else if (form === 'json') {
+    const object = jsonRowFormatter(columns);
+    let before = '[';
+    for (let part = await some(); part.length > 0; part = await some()) {
+      await print(`${before}\n${part.map(object).join(',\n')}`);
+      before = ',';
+    }
+    await print(before === '[' ? '[]\n' : '\n]\n');
+  } else {
+    let part = await some();
+    const isAll = part.length < BATCH_ROWS;
+    const room = process.stdout.columns || 80;
+    const table = statement.vertical ? verticalTable(columns) : resultTable(columns, part, { isAll, room });
+    let count = 0;
+    await print(part.length === 0 ? '' : table.head);
+    for (; part.length > 0; part = part.length < BATCH_ROWS ? [] : await some()) {
+      await print(table.rows(part));
+      count += part.length;
+    }
+    await print(`${count === 0 ? '' : table.foot}${plural(count, 'row')} ${took()}`);
+  }
+}
+
+async function nextRows(rows: Rows, signal: AbortSignal | undefined): Promise<Row[]> {
+  const part: Row[] = [];
+  while (part.length < BATCH_ROWS) {
+    const next = signal?.aborted === true ? await rows.return?.() : await rows.next();
+    if (next === undefined || next.done === true) break;
+    part.push(next.value);
+  }
+  return part;
+}
+
+const print = async (text: string): Promise<void> => writeWithBackpressure(process.stdout, text);
+
+/** Returns the text of an error of StarRocks or of a DeployError. @throws any other error, because that is a bug */
+function sqlErrorText(error: unknown): string {
+  if (error instanceof StatementError) return `${error.message.trimEnd().split('\n').map(visibleLine).join('\n')}\n`;
+  if (error instanceof DeployError) return `${problemText(error.problem)}\n`;
+  throw error;
+}
+
+const HELP = `End statements with ; or, to see each column on a line of its own, with \\G.
+Ctrl-C cancels a statement, Ctrl-D leaves, and arrow up brings statements back.
+`;
+
+/** How many statements the arrow keys can recall. */
+const HISTORY = 1000;
+
+/** Lets a person type statements until Ctrl-D. @returns the exit code */
+function runSqlPrompt(session: LeaderSession, name: string): Promise<number> {
+  process.stdout.write(`Connected to ${session.address} as ${session.user}.\n${HELP}`);
+  const terminal = { input: process.stdin, output: process.stdout, terminal: true, historySize: HISTORY };
+  const reader = createInterface(terminal);
+  const memory = new StatementHistory(reader);
+  /** Input since the last statement. */
+  let typed = '';
+  let running: AbortController | null = null;
+  let isOver = false;
+  let work = Promise.resolve();
+
+  const ready = () => {
+    if (isOver) return;
+    reader.setPrompt(typed === '' ? `${name}> ` : `${' '.repeat(Math.max(0, name.length - 1))}-> `);
+    reader.prompt();
+  };
+  const take = async (line: string): Promise<void> => {
+    if (typed === '' && /^\s*(exit|quit|\\q)\s*;?\s*$/i.test(line)) return reader.close();
+    if (typed === '' && /^\s*(help|\\h|\?)\s*;?\s*$/i.test(line)) process.stdout.write(HELP);
+    else {
+      const { statements, rest } = splitStatements(`${typed}${line}\n`);
+      typed = rest;
+      if (rest === '') memory.join();
+      for (const statement of statements) {
+        const cancelled = new AbortController();
+        let cancelling: Promise<void> | undefined;
+        running = cancelled;
+        const done = runAndPrintStatement(session, statement, 'table', cancelled.signal).catch(error => {
+          // If StarRocks does not cancel the statement, the session is closed, which throws.
+          const isCut = cancelled.signal.aborted && error instanceof DeployError;
+          process.stdout.write(isCut ? 'Cancelled.\n' : sqlErrorText(error));
+        });
+        cancelled.signal.addEventListener('abort', () => {
+          cancelling = session.cancel(done);
+        });
+        await done;
+        // Wait for the cancellation, or it could hit the next statement.
+        await cancelling;
+        running = null;
+        if (cancelled.signal.aborted) break;
+      }
+    }
+    ready();
+  };
+  reader.on('line', line => {
+    work = work.then(() => take(line));
+  });
+  reader.on('SIGINT', () => {
+    process.stdout.write('^C\n');
+    if (running !== null) return running.abort();
+    typed = '';
+    memory.join();
+    // Reset the input but leave its text on the screen, as a shell does. readline has no call for that.
+    Object.assign(reader, { line: '', cursor: 0 });
+    ready();
+  });
+  ready();
+  return new Promise((resolve, reject) => {
+    reader.once('close', () => {
+      isOver = true;
+      process.stdout.write('\n');
+      running?.abort();
+      work.then(() => resolve(0), reject);
+    });
+  });
+}
+
+/** Makes the arrow keys recall whole statements instead of single lines. */
+class StatementHistory {
+  #lines: string[] = [];
+  #statements: string[] = [];
+  #list: string[] = [];
+
+  constructor(reader: Interface) {
+    // The list belongs to the reader, which lets its listeners change it.
+    reader.on('history', list => {
+      this.#list = list;
+      this.#lines.unshift(list[0] ?? '');
+      this.#show();
+    });
+  }
+
+  /** Joins the lines that were typed since the last call into one entry. */
+  join(): void {
+    // In one line, a comment would reach to the end of the statement, and a body would lose its lines.
+    const isOne = !this.#lines.some(line => /--|#|\$\$/.test(line));
+    const fresh = isOne ? [this.#lines.toReversed().join(' ')] : this.#lines;
+    this.#statements = [...fresh.filter(text => text !== '' && text !== this.#statements[0]), ...this.#statements];
+    this.#lines = [];
+    this.#show();
+  }
+
+  #show(): void {
+    this.#list.splice(0, this.#list.length, ...[...this.#lines, ...this.#statements].slice(0, HISTORY));
+  }
 }

@@ -2,18 +2,17 @@ import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { knownHostsName, type SshServer, serversWithoutKey } from '../../diagnose/host-keys.ts';
-import { readDesiredState } from '../../repository/desired.ts';
-import { assertGeneratedIsFresh } from '../../repository/freshness.ts';
+import { assertGeneratedIsFresh } from '../../repository/check-generated.ts';
+import { readDesiredState } from '../../repository/desired-state.ts';
 import { KNOWN_HOSTS_FILE, readKnownHosts } from '../../repository/known-hosts-file.ts';
+import { ConnectionPool } from '../../ssh/connection-pool.ts';
 import { newSshCounters } from '../../ssh/counters.ts';
-import { fetchHostKey } from '../../ssh/fetch-host-key.ts';
+import { fetchHostKey } from '../../ssh/host-key.ts';
 import type { HostKey, KnownHosts } from '../../ssh/known-hosts.ts';
-import { ConnectionPool } from '../../ssh/reach.ts';
-import { addHostKeys } from '../add-host-keys.ts';
 import type { CommandDefinition } from '../command.ts';
-import { scanAndConfirmHostKeys } from '../learn-keys.ts';
+import { addHostKeys, scanAndConfirmHostKeys } from '../host-keys.ts';
 import { OPTION } from '../options.ts';
-import { loadUserKeys } from '../own-keys.ts';
+import { loadUserKeys } from '../user-keys.ts';
 
 export const TRUST_COMMAND: CommandDefinition = {
   name: 'trust',

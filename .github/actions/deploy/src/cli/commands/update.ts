@@ -1,11 +1,15 @@
-import { releaseForUpdate } from '../../install/own-program.ts';
 import { PROGRAM_PATH } from '../../install/program-files.ts';
-import { type PreparedUpdate, prepareUpdate, reviewWithProgram } from '../../install/repository-update.ts';
-import { workflowPatch } from '../../install/update-plan.ts';
+import {
+  type PreparedUpdate,
+  prepareUpdate,
+  reviewWithProgram,
+  workflowPatch,
+} from '../../install/repository-update.ts';
+import { releaseForUpdate } from '../../install/running-program.ts';
 import { visibleText } from '../../safe-text/visible.ts';
 import { confirmWriting } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
-import { printLine } from '../say.ts';
+import { printLine } from '../output.ts';
 
 export const UPDATE_COMMAND: CommandDefinition = {
   name: 'update',

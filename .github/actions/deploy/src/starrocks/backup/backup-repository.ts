@@ -1,8 +1,8 @@
 import { escape as quoted } from 'mysql2';
-import { isAtLeast, releaseWithoutBuild, seriesOf } from '#compiler/releases/order.ts';
+import { isAtLeast, releaseWithoutBuild, seriesOf } from '#compiler/releases/compare.ts';
 import { FIRST_PATCHES_MASKING_KEYS } from '#compiler/releases/release-table.ts';
 import { DeployError } from '../../error.ts';
-import { usesMachineCredentials } from '../bucket-login.ts';
+import { usesMachineCredentials } from '../object-storage.ts';
 import { propertyList, sqlName } from '../quoting.ts';
 import { SqlFailure } from '../sql-failure.ts';
 import { type VolumeSettings, withEndpointScheme } from '../storage-volume.ts';

@@ -1,13 +1,14 @@
 import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError } from '../../error.ts';
-import { BucketLogin, RoleRefusedError } from '../bucket-login.ts';
 import type { MachineRoute } from '../cluster-state.ts';
 import {
+  BucketLogin,
   bucketUrls,
   isTransientResponse,
   objectUrlPath,
   parseS3Location,
+  RoleRefusedError,
   SHORT_RETRY_PAUSES_MS,
   type StorageResponse,
   type StorageService,

@@ -2,7 +2,7 @@ import { DeployError, nullOnDeployError } from '../../error.ts';
 import type { SqlConnection } from '../client.ts';
 import { type FeQueryOptions, type MachineRoute, sqlAccessTo } from '../cluster-state.ts';
 import { isPasswordError, logInToFe } from '../login.ts';
-import { connectToAny, type RetryPolicy } from '../patience.ts';
+import { connectToAny, type RetryPolicy } from '../retry.ts';
 import type { SqlRow } from '../rows.ts';
 import { isTransientFailure, SqlFailure } from '../sql-failure.ts';
 import { SqlSession } from '../sql-session.ts';

@@ -1,24 +1,27 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError, type Problem } from '../../error.ts';
 import { roughDuration } from '../../verify/time-span.ts';
-import { isJobRunning } from '../backup-jobs.ts';
 import { sqlName } from '../quoting.ts';
 import type { SqlRow } from '../rows.ts';
+import { isJobRunning } from '../running-jobs.ts';
 import { SqlFailure, starrocksMessageClause } from '../sql-failure.ts';
 import type { BackupBucket } from './backup-bucket.ts';
-import {
-  beginSnapshot,
-  type ExcludedTables,
-  lastBackupJob,
-  NO_UTF_8_REASON,
-  notCopiedError,
-  type StartedSnapshot,
-} from './begin-snapshot.ts';
 import type { ClusterSql } from './cluster-sql.ts';
 import type { CopiedDatabase, MissingData } from './manifest.ts';
 import { countPartitionRows, currentCounts, type RowCounts } from './row-counts.ts';
 import { readSnapshotInfo, snapshotPartitionVersions, tablesWithGarbledNames } from './snapshot-info.ts';
-import { type Database, jobProgress, progressFingerprint, snapshotStartTime } from './snapshot-job.ts';
+import {
+  beginSnapshot,
+  type Database,
+  type ExcludedTables,
+  jobProgress,
+  lastBackupJob,
+  NO_UTF_8_REASON,
+  notCopiedError,
+  progressFingerprint,
+  type StartedSnapshot,
+  snapshotStartTime,
+} from './snapshot-job.ts';
 
 export interface JobContext {
   readonly sql: ClusterSql;

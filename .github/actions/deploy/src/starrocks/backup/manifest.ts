@@ -1,5 +1,5 @@
-import { abbreviateList } from '#compiler/diagnostics/counted.ts';
-import type { EncryptedArchive } from './sealed-archive.ts';
+import { abbreviateList } from '#compiler/diagnostics/wording.ts';
+import type { EncryptedArchive } from './encrypted-archive.ts';
 
 /** An image of the metadata of the FEs. */
 export interface SavedMetadata extends EncryptedArchive {
@@ -179,3 +179,10 @@ export function parseBackupManifest(text: string): BackupManifest | null {
     return null;
   }
 }
+
+/** The databases that a backup is asked for; undefined for all. */
+export type DatabaseChoice = readonly string[] | undefined;
+
+/** Whether a backup of the databases `has` includes all the databases `wanted`. */
+export const coversDatabases = (has: DatabaseChoice, wanted: DatabaseChoice): boolean =>
+  has === undefined || wanted?.every(name => has.includes(name)) === true;

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError } from '../../error.ts';
-import { isJobRunning } from '../backup-jobs.ts';
 import { sqlName } from '../quoting.ts';
+import { isJobRunning } from '../running-jobs.ts';
 import { SqlFailure } from '../sql-failure.ts';
 import type { BackupBucket } from './backup-bucket.ts';
 import type { ClusterSql } from './cluster-sql.ts';

@@ -1,16 +1,16 @@
-import { DeployError } from '../../error.ts';
+import { abbreviateList } from '#compiler/diagnostics/wording.ts';
+import { DeployError, makeProblem, type Problem } from '../../error.ts';
 import { propertyList, sqlName } from '../quoting.ts';
 import { SHOW_PROC_DBS, showTablesStatement } from '../replicas.ts';
 import { SqlFailure, starrocksMessageClause } from '../sql-failure.ts';
 import type { ClusterSql } from './cluster-sql.ts';
-import { compareRows, type RowComparison } from './compare-rows.ts';
 import type { JobContext } from './copy-database.ts';
-import { type Queryable, type RefusedChange, sendChanges } from './definitions/change.ts';
+import { type Queryable, type RefusedChange, sendChanges } from './definitions/send-changes.ts';
 import { type PartitionExpiry, readExpiry, suspendExpiryChanges } from './definitions/table-settings.ts';
 import { readPartitions } from './partitions.ts';
 import { type RestoreFailure, waitForRestore } from './restore-job.ts';
 import type { ExistingTables, RestorePlan } from './restore-plan.ts';
-import { countPartitionRows, type RowCounts } from './row-counts.ts';
+import { compareRows, countPartitionRows, type RowComparison, type RowCounts } from './row-counts.ts';
 import { JOB_LIMIT_SECONDS } from './snapshot-job.ts';
 
 export interface RestoreContext
@@ -136,3 +136,19 @@ const notRestoredError = ({ from }: RestorePlan, why: string): DeployError =>
     message: `${from} did not come back: ${why}.`,
     hint: 'Fix that, and run the restore again.',
   });
+
+/**
+ * Returns a problem for each restored table that lacks rows.
+ * @param nameOf returns the name of a table for the message
+ */
+export const lostRowProblems = (nameOf: (table: string) => string, { tables }: RestoredTables): Problem[] =>
+  [...tables].flatMap(([table, { lost }]) =>
+    lost.length === 0
+      ? []
+      : makeProblem({
+          code: 'E_ROWS_LOST',
+          step: 'restore',
+          message: `${nameOf(table)} is not whole: ${abbreviateList(lost, 3)}.`,
+          hint: 'Files are missing in the bucket. Try an older backup with `--from`, and look for a lifecycle rule of the bucket.',
+        }),
+  );

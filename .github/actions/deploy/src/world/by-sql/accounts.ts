@@ -1,4 +1,4 @@
-import { updateRows } from '../change-world.ts';
+import { updateRows } from '../build-world.ts';
 import type { DeclaredBySql, SqlFinding } from './entry.ts';
 
 const ROOT_WITHOUT_PASSWORD: SqlFinding = {

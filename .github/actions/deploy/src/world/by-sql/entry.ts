@@ -1,6 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import type { ClusterNode, ClusterView } from '../cluster-view.ts';
 import type { MachineOperation } from '../machine-operations.ts';
-import type { ClusterNode, ClusterView } from '../situation.ts';
 import type { ClusterRows, World } from '../world.ts';
 
 /**

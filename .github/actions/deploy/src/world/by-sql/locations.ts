@@ -1,6 +1,6 @@
-import { updateBackendRow } from '../change-world.ts';
-import { nodeIdentity } from '../place.ts';
-import { isComputeNode } from '../situation.ts';
+import { updateBackendRow } from '../build-world.ts';
+import { isComputeNode } from '../cluster-view.ts';
+import { nodeIdentity } from '../placement.ts';
 import { wantedLocationLabel } from '../world.ts';
 import type { DeclaredBySql, SqlDifference } from './entry.ts';
 

@@ -1,8 +1,5 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import { blacklistedIds } from '../blacklists.ts';
-import { confPath } from '../live-changes.ts';
-import { nodeIdentity } from '../place.ts';
-import { driftOf, withoutDrift } from '../setting-drift.ts';
 import {
   type ClusterNode,
   type ClusterView,
@@ -10,7 +7,10 @@ import {
   isNodeUp,
   isSelectedAndReachable,
   isUpToDate,
-} from '../situation.ts';
+} from '../cluster-view.ts';
+import { confPath } from '../live-changes.ts';
+import { nodeIdentity } from '../placement.ts';
+import { driftOf, withoutDrift } from '../setting-drift.ts';
 import { type Container, type LiveChange, nodeKey, type World } from '../world.ts';
 import type { DeclaredBySql, SqlDifference } from './entry.ts';
 

@@ -1,7 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { abbreviateList } from '#compiler/diagnostics/counted.ts';
-import { sqlVariableDefault } from '#compiler/releases/variables.ts';
-import { updateRows } from '../change-world.ts';
+import { abbreviateList } from '#compiler/diagnostics/wording.ts';
+import { sqlVariableDefault } from '#compiler/releases/known-settings.ts';
+import { updateRows } from '../build-world.ts';
 import { matchesShownValue } from '../conf-values.ts';
 import type { GlobalVariable, World } from '../world.ts';
 import type { DeclaredBySql } from './entry.ts';

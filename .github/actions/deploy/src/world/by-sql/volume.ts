@@ -1,6 +1,6 @@
-import { updateRows } from '../change-world.ts';
+import { updateRows } from '../build-world.ts';
+import { type ClusterNode, type ClusterView, isSelectedAndReachable } from '../cluster-view.ts';
 import type { MachineOperation } from '../machine-operations.ts';
-import { type ClusterNode, type ClusterView, isSelectedAndReachable } from '../situation.ts';
 import type { DeclaredBySql } from './entry.ts';
 
 /*

@@ -2,7 +2,6 @@ import { escape as quoted } from 'mysql2';
 import { propertyList, sqlName } from '../../quoting.ts';
 import type { SqlRow } from '../../rows.ts';
 import type { ClusterSql } from '../cluster-sql.ts';
-import { type DefinitionChange, isSqlRefusal, type Queryable } from './change.ts';
 import {
   type Grant,
   type Grantee,
@@ -14,6 +13,7 @@ import {
   type UserName,
   userIdentitySql,
 } from './grants.ts';
+import { type DefinitionChange, isSqlRefusal, type Queryable } from './send-changes.ts';
 
 export interface SqlRole {
   readonly name: string;

@@ -1,12 +1,13 @@
+import { sqlName } from '../../quoting.ts';
 import { parseDataTables, SHOW_PROC_DBS, STATISTICS_DATABASE, showTablesStatement } from '../../replicas.ts';
 import type { ClusterSql } from '../cluster-sql.ts';
 import { isProofDatabase } from '../proof-database.ts';
 import { type Accounts, type LoginSettings, NO_ACCOUNTS, readAccounts, readLoginSettings } from './accounts.ts';
-import { isSqlRefusal, type Queryable, sqlRefusalReason } from './change.ts';
-import { NAME_ONLY_READERS, type NameOnlyObject, readFunctions } from './not-kept.ts';
-import { type ResourceGroup, readResourceGroups } from './resource-groups.ts';
+import { type Grant, isGrantOnTable } from './grants.ts';
+import { groupLimitedToDatabases, type ResourceGroup, readResourceGroups } from './resource-groups.ts';
 import { type RoutineLoad, readRoutineLoads } from './routine-loads.ts';
-import { readTableSettings, showCreateTable, type TableSettings } from './table-settings.ts';
+import { isSqlRefusal, type Queryable, sqlRefusalReason } from './send-changes.ts';
+import { readTableSettings, showCreateTable, type TableName, type TableSettings } from './table-settings.ts';
 import { changedVariables, readVariables, type Variables } from './variables.ts';
 import type { ViewDefinition } from './views.ts';
 
@@ -112,4 +113,114 @@ export async function readNameOnlyObjects(
     found.push(...(await attempt(about, [], () => readFunctions(sql, database))));
   }
   return found;
+}
+
+/** An object of which a backup has only the name, because StarRocks hides its secrets or would start it at once. */
+interface NameOnlyObject {
+  /** The name in messages, such as `the pipe sales.from_s3`. */
+  readonly what: string;
+  /** Absent if the object belongs to the whole cluster. */
+  readonly database?: string;
+}
+
+/** One reader for each kind of object. */
+export const NAME_ONLY_READERS: Readonly<Record<string, (sql: Queryable) => Promise<NameOnlyObject[]>>> = {
+  'external catalogs': async sql =>
+    (await sql.query('SHOW CATALOGS')).flatMap(({ Catalog: name, Type: type }) =>
+      type === 'Internal' ? [] : { what: `the external catalog ${name}` },
+    ),
+  'global functions': async sql =>
+    (await sql.query('SHOW GLOBAL FUNCTIONS')).map(row => ({ what: `the global function ${Object.values(row)[0]}` })),
+  'scheduled tasks': async sql =>
+    (await sql.query('SELECT TASK_NAME, SCHEDULE, `DATABASE`, DEFINITION FROM information_schema.tasks')).flatMap(
+      ({ TASK_NAME: name = '', SCHEDULE: schedule = '', DATABASE: database = '', DEFINITION: text }) =>
+        // A materialized view makes its own task.
+        !schedule.startsWith('PERIODICAL') || /^mv-\d+$/.test(name)
+          ? []
+          : { what: `the task ${name} (${schedule}: ${text})`, ...(database !== '' && { database }) },
+    ),
+  pipes: async sql =>
+    (await sql.query('SELECT DATABASE_NAME, PIPE_NAME FROM information_schema.pipes')).map(
+      ({ DATABASE_NAME: database = '', PIPE_NAME: name }) => ({ what: `the pipe ${database}.${name}`, database }),
+    ),
+};
+
+/** Functions can be restored only with the snapshot of a whole database, and only from StarRocks 3.4 on. */
+const readFunctions = async (sql: Queryable, database: string): Promise<NameOnlyObject[]> =>
+  (await sql.query(`SHOW FUNCTIONS FROM ${sqlName(database)}`)).map(row => ({
+    what: `the function ${database}.${Object.values(row)[0]}`,
+    database,
+  }));
+
+/** Returns the cluster-wide definitions and those of the wanted databases. */
+export function definitionsOfCluster(
+  all: ClusterDefinitions,
+  isWanted: (database: string) => boolean,
+): ClusterDefinitions {
+  const isIn = ({ database }: { readonly database?: string }): boolean => database === undefined || isWanted(database);
+  return {
+    ...all,
+    accounts: { ...all.accounts, grants: all.accounts.grants.filter(({ on }) => isIn(on)) },
+    groups: all.groups.map(group => groupLimitedToDatabases(group, isWanted)),
+    databases: all.databases.filter(isWanted),
+    tables: all.tables.filter(isIn),
+    views: all.views.filter(isIn),
+    loads: all.loads.filter(isIn),
+    notKept: all.notKept.filter(isIn),
+    untold: all.untold.filter(isIn),
+  };
+}
+
+export const NO_DEFINITIONS: ClusterDefinitions = {
+  accounts: NO_ACCOUNTS,
+  habits: [],
+  groups: [],
+  variables: {},
+  databases: [],
+  tables: [],
+  views: [],
+  loads: [],
+  notKept: [],
+  untold: [],
+};
+
+/** Returns the definitions of one database. Omits users and roles, which may have been dropped on purpose. */
+export function definitionsOfDatabase(all: ClusterDefinitions, name: string): ClusterDefinitions {
+  const own = definitionsOfCluster(all, database => database === name);
+  const groups = own.groups.flatMap(({ name: group, classifiers }) => {
+    const named = classifiers.filter(({ db }) => db !== undefined);
+    return named.length === 0 ? [] : { name: group, properties: {}, classifiers: named };
+  });
+  const otherRights = all.accounts.otherRights.filter(text => text.split(/[ .]/).includes(name));
+  return {
+    ...own,
+    habits: [],
+    variables: {},
+    groups,
+    notKept: own.notKept.filter(({ database }) => database === name),
+    accounts: { ...NO_ACCOUNTS, otherRights, grants: own.accounts.grants.filter(({ on }) => on.database === name) },
+  };
+}
+
+/**
+ * Returns the definitions of one table.
+ * @param among the tables and views that its database has now. If there are no others, grants on ALL TABLES may be gone
+ * too, and are included
+ */
+export function definitionsOfTable(
+  all: ClusterDefinitions,
+  { database, table }: TableName,
+  among: readonly string[],
+): ClusterDefinitions {
+  const { accounts, tables, loads, untold } = definitionsOfDatabase(all, database);
+  const isAlone = among.every(name => name === table);
+  const isOwn = (grant: Grant): boolean =>
+    isGrantOnTable(grant, database, table) || (isAlone && grant.on.kind === 'ALL TABLES');
+  return {
+    ...NO_DEFINITIONS,
+    untold,
+    accounts: { ...NO_ACCOUNTS, grants: accounts.grants.filter(isOwn) },
+    tables: tables.filter(one => one.table === table),
+    loads: loads.filter(one => one.table === table),
+  };
 }

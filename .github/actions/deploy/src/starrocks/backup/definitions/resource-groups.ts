@@ -1,7 +1,7 @@
 import { escape as quoted } from 'mysql2';
 import { propertyList, sqlName } from '../../quoting.ts';
 import type { SqlRow } from '../../rows.ts';
-import type { DefinitionChange, Queryable } from './change.ts';
+import type { DefinitionChange, Queryable } from './send-changes.ts';
 
 /** Says which queries belong to a group. `db` and `query_type` may have several values. */
 export type Classifier = Readonly<Record<string, readonly string[]>>;

@@ -1,5 +1,5 @@
 import { propertyList, sqlName } from '../../quoting.ts';
-import { isSqlRefusal, type Queryable } from './change.ts';
+import { isSqlRefusal, type Queryable } from './send-changes.ts';
 import type { TableName } from './table-settings.ts';
 
 type Properties = Readonly<Record<string, string>>;

@@ -1,6 +1,6 @@
 import { propertyList, sqlName } from '../../quoting.ts';
 import { type DataTable, partitionsStatement, widestPartitionOf } from '../../replicas.ts';
-import type { DefinitionChange, Queryable } from './change.ts';
+import type { DefinitionChange, Queryable } from './send-changes.ts';
 
 export interface TableName {
   readonly database: string;

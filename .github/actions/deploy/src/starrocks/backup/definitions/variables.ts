@@ -4,7 +4,7 @@ import {
   SHOW_VERBOSE_VARIABLES,
   setGlobalStatement,
 } from '../../global-variables.ts';
-import type { DefinitionChange, Queryable } from './change.ts';
+import type { DefinitionChange, Queryable } from './send-changes.ts';
 
 /** Global variables by name. */
 export type Variables = Readonly<Record<string, string>>;

@@ -1,5 +1,5 @@
 import { sqlName } from '../../quoting.ts';
-import type { DefinitionChange } from './change.ts';
+import type { DefinitionChange } from './send-changes.ts';
 import type { TableName } from './table-settings.ts';
 
 /** A view, a materialized view or an external table: it has no data in a backup. */

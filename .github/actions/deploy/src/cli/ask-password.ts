@@ -1,0 +1,102 @@
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { DeployError } from '../error.ts';
+import { readDesiredState } from '../repository/desired-state.ts';
+import { secretValue } from '../repository/secrets.ts';
+import { newPasswordVariable } from '../run/change-password.ts';
+import { withNodeStreams } from '../starrocks/cluster-state.ts';
+import { reachableFes } from '../starrocks/leader-session.ts';
+import { isPasswordError, logInToFe } from '../starrocks/login.ts';
+import { VERBS, type Verb } from '../verbs.ts';
+import { ROOT_USER } from '../world/placement.ts';
+import { askHidden, canAsk } from './ask.ts';
+import { type ClusterAccessOptions, feRoutesOverSsh, openUserPool } from './cluster-access.ts';
+
+/** The cluster's answer to a password. `new`: its user has none yet. `unknown`: no FE answers. */
+type Verdict = 'right' | 'wrong' | 'new' | 'unknown';
+export type PasswordCheck = (password: string | null) => Promise<Verdict>;
+
+const TRIES = 3;
+
+/** Passwords by compiled folder, so that a person types each only once. */
+const typed = new Map<string, string>();
+
+type Options = Pick<ClusterAccessOptions, 'generated' | 'knownHosts' | 'identity'>;
+
+/**
+ * Asks for the StarRocks password that the environment lacks, and tries each answer against the cluster.
+ * @returns null if the environment has it, the cluster needs none, or nobody answers: the run then says what to set
+ */
+export async function askStarRocksPassword(
+  mode: Verb,
+  options: Options,
+  attempt?: PasswordCheck,
+): Promise<string | null> {
+  const known = typed.get(options.generated);
+  if (known !== undefined || !canAsk()) return known ?? null;
+  const { cluster } = await readDesiredState(options.generated);
+  const { user = ROOT_USER, password_env: variable } = cluster;
+  if (variable === null || secretValue(process.env[variable]) !== '') return null;
+  const verdictOn = attempt ?? (password => checkPassword(password, cluster, options));
+  // The user may have no password yet.
+  if (VERBS[mode].setsPassword && (await verdictOn(null)) === 'right') return null;
+  const question = `StarRocks password of ${user} on ${cluster.cluster}`;
+  for (let left = TRIES; left > 0; left -= 1) {
+    const password = await askHidden(`${question}: `, variable);
+    if (!password) return null;
+    const verdict = await verdictOn(password);
+    // A deploy gives the user this password, so a typo would lock everybody out.
+    const sets = VERBS[mode].kind === 'change' && (verdict === 'new' || verdict === 'unknown');
+    if (verdict === 'wrong') process.stderr.write('StarRocks does not take this password.\n');
+    else if (sets && (await askHidden('The cluster does not know it yet. Type it again: ', variable)) !== password)
+      process.stderr.write('These are two different passwords.\n');
+    else {
+      typed.set(options.generated, password);
+      return password;
+    }
+  }
+  return null;
+}
+
+/** Asks twice for a new password. @returns null if the environment has it, or nobody answers */
+export async function askNewPassword(generated: string, name: string | undefined): Promise<string | null> {
+  const { cluster } = await readDesiredState(generated);
+  const { user = ROOT_USER, password_env } = cluster;
+  if (password_env === null) return null;
+  const variable = name ?? newPasswordVariable(password_env);
+  const known = typed.get(`${generated}\0new`);
+  if (secretValue(process.env[variable]) !== '' || known !== undefined || !canAsk()) return known ?? null;
+  for (let left = TRIES; left > 0; left -= 1) {
+    const password = await askHidden(`New StarRocks password of ${user} on ${cluster.cluster}: `, variable);
+    if (!password) return null;
+    if ((await askHidden('Type it again: ', variable)) === password) {
+      typed.set(`${generated}\0new`, password);
+      return password;
+    }
+    process.stderr.write('These are two different passwords.\n');
+  }
+  return null;
+}
+
+async function checkPassword(password: string | null, cluster: ClusterJson, options: Options): Promise<Verdict> {
+  const { user = ROOT_USER, timeouts, fe_ports } = cluster;
+  const timeoutMs = timeouts.query * 1000;
+  const reach = await openUserPool(options, timeouts.ssh);
+  try {
+    for (const ask of await reachableFes(feRoutesOverSsh(cluster, reach))) {
+      try {
+        const { root_open } = await withNodeStreams(ask, fe_ports.query_port, { timeoutMs }, connect =>
+          logInToFe({ connect, user, password, timeoutMs }),
+        );
+        return root_open ? 'new' : 'right';
+      } catch (error) {
+        if (isPasswordError(error)) return 'wrong';
+      }
+    }
+    return 'unknown';
+  } catch (error) {
+    if (error instanceof DeployError) return 'unknown';
+    throw error;
+  } finally {
+    reach.close();
+  }
+}

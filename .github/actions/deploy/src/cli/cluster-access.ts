@@ -1,0 +1,176 @@
+import { shortIpv6, splitPort } from '#compiler/contract/address.ts';
+import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { DeployError } from '../error.ts';
+import { readDesiredState } from '../repository/desired-state.ts';
+import { readKnownHosts } from '../repository/known-hosts-file.ts';
+import { secretValue } from '../repository/secrets.ts';
+import { checkAddressesKnown, chosenHosts } from '../run/chosen-hosts.ts';
+import { splitList } from '../split-list.ts';
+import { ConnectionPool } from '../ssh/connection-pool.ts';
+import { newSshCounters } from '../ssh/counters.ts';
+import type { KnownHosts } from '../ssh/known-hosts.ts';
+import type { SshTarget } from '../ssh/login-failure.ts';
+import type { FeRoutes } from '../starrocks/leader-session.ts';
+import { isPasswordError } from '../starrocks/login.ts';
+import { SqlFailure } from '../starrocks/sql-failure.ts';
+import { surveyMembers } from '../starrocks/survey.ts';
+import { askHidden, canAsk } from './ask.ts';
+import { readProjectAndUserKnownHosts } from './host-keys.ts';
+import { loadUserKeys } from './user-keys.ts';
+
+/** The options that say how to reach a cluster, with or without a cluster.yaml. */
+export interface ClusterAccessOptions {
+  readonly generated: string;
+  readonly knownHosts: string;
+  readonly identity?: string;
+  readonly hosts?: string;
+  /** An FE of a cluster that no cluster.yaml describes. */
+  readonly address?: string;
+  /** StarRocks user, SSH user and SSH port there. */
+  readonly user?: string;
+  readonly sshUser: string;
+  readonly sshPort: number;
+}
+
+type KeyOptions = Pick<ClusterAccessOptions, 'address' | 'knownHosts' | 'identity'>;
+
+export interface TargetMachine {
+  readonly access: SshTarget;
+  /** null where no cluster.yaml describes the machine. */
+  readonly host: CompiledHost | null;
+}
+
+export const hostsInOption = (options: { readonly hosts?: string }): string[] => splitList(options.hosts ?? '');
+
+/** Seconds for the login to a machine that no cluster.yaml describes. */
+const LOGIN_S = 10;
+
+/**
+ * Finds the chosen machines: those of cluster.yaml that are not in maintenance, or those that an FE names.
+ * @throws DeployError E_UNKNOWN_HOST, those of generated/, or those of a login to StarRocks
+ */
+export async function findTargetMachines(options: ClusterAccessOptions): Promise<readonly TargetMachine[]> {
+  const wanted = hostsInOption(options);
+  if (options.address === undefined) {
+    const { cluster } = await readDesiredState(options.generated);
+    return chosenHosts(cluster, wanted)
+      .filter(({ address, maintenance }) => !maintenance || wanted.includes(address))
+      .map(host => ({ host, access: { ...host.ssh, address: host.address } }));
+  }
+  const { sshUser: user, sshPort: port } = options;
+  const where = { ...parseFeAddress(options.address), user: options.user ?? 'root' };
+  const { frontends, backends, compute_nodes } = await withPasswordPrompt(where, access => surveyMembers(access));
+  const addresses = [...new Set([...frontends, ...backends, ...compute_nodes].map(({ host }) => host))];
+  checkAddressesKnown(addresses, wanted, 'in that cluster');
+  return addresses
+    .filter(address => wanted.length === 0 || wanted.includes(address))
+    .map(address => ({
+      host: null,
+      access: { address, host: address, port, user, sudo: false, bastion: null, host_key: null },
+    }));
+}
+
+/** Returns a pool of SSH connections with the keys of the person at the terminal. */
+export async function openUserPool(options: KeyOptions, limitSeconds = LOGIN_S): Promise<ConnectionPool> {
+  return new ConnectionPool({
+    credentials: await loadUserKeys(options.identity),
+    knownHosts: await trustedHostKeys(options),
+    counters: newSshCounters(),
+    signal: new AbortController().signal,
+    limitSeconds,
+  });
+}
+
+/** A declared cluster trusts only the project's file, as in a deploy. With `--address`, ~/.ssh counts too. */
+export const trustedHostKeys = ({ address, knownHosts }: KeyOptions): Promise<KnownHosts> =>
+  address === undefined ? readKnownHosts(knownHosts) : readProjectAndUserKnownHosts(knownHosts);
+
+/** Reaches each FE through the SSH server of its machine. */
+export function feRoutesOverSsh({ hosts, fe_ports }: ClusterJson, reach: ConnectionPool): FeRoutes {
+  const frontends = new Map(
+    hosts.flatMap(({ address, ssh, fe, maintenance }) =>
+      fe === null || maintenance ? [] : [[address, { ...ssh, address }] as const],
+    ),
+  );
+  return {
+    addresses: [...frontends.keys()],
+    query_port: fe_ports.query_port,
+    to: async address => {
+      const access = frontends.get(address);
+      if (access === undefined) throw notDeclared(address);
+      const { forward } = await reach.connect(access);
+      return { address, clock_skew_ms: 0, forward };
+    },
+  };
+}
+
+const notDeclared = (address: string): DeployError =>
+  new DeployError({
+    code: 'E_UNKNOWN_HOST',
+    message: `${address} leads, but cluster.yaml does not name it.`,
+    hint: 'Run `npm run status`.',
+  });
+
+const QUERY_PORT = 9030;
+
+/**
+ * Reads `ADDRESS` or `ADDRESS:QUERY_PORT`. An IPv6 address needs brackets if a port follows.
+ * @throws DeployError E_ADDRESS
+ */
+export function parseFeAddress(given: string): { readonly host: string; readonly query_port: number } {
+  const { host: written, port = QUERY_PORT } = splitPort(given.trim());
+  const host = /^[A-Za-z0-9][\w.-]*$/.test(written) ? written : shortIpv6(written.replace(/^\[(.*)\]$/, '$1'));
+  const query_port = Number(port);
+  if (host !== undefined && query_port > 0 && query_port < 65_536) return { host, query_port };
+  throw new DeployError({
+    code: 'E_ADDRESS',
+    message: `${JSON.stringify(given)} is not the address of an FE.`,
+    hint: `Write an address or a name, and the query_port where it is not ${QUERY_PORT}: 10.0.0.11 or 10.0.0.11:9030.`,
+  });
+}
+
+const TRIES = 3;
+
+/** Where the password comes from, as in the sample of cluster.yaml. */
+const VARIABLE = 'STARROCKS_PASSWORD';
+
+interface Where {
+  readonly user: string;
+  /** An FE or a cluster, for the question. */
+  readonly host: string;
+}
+
+/**
+ * Runs `work` with the password from the environment, or with none, and asks for another one while StarRocks denies
+ * access.
+ * @param variable the environment variable with the password
+ * @throws DeployError E_SQL_LOGIN if nobody is there to ask, or the right password was not typed
+ */
+export async function withPasswordPrompt<W extends Where, T>(
+  where: W,
+  work: (access: W & { readonly password: string | null }) => Promise<T>,
+  variable = VARIABLE,
+): Promise<T> {
+  let password = secretValue(process.env[variable]) || null;
+  for (let tried = 0; ; tried += 1) {
+    try {
+      return await work({ ...where, password });
+    } catch (error) {
+      if (!isDenied(error)) throw error;
+      const question = `StarRocks password of ${where.user} on ${where.host}: `;
+      const typed = tried < TRIES && canAsk() ? await askHidden(question, variable) : null;
+      if (!typed) throw denied(error, variable);
+      password = typed;
+    }
+  }
+}
+
+const isDenied = (error: unknown): error is DeployError =>
+  isPasswordError(error) || (error instanceof SqlFailure && error.fault === 'access-denied');
+
+const denied = ({ message }: DeployError, variable: string): DeployError =>
+  new DeployError({
+    code: 'E_SQL_LOGIN',
+    message,
+    hint: `Put the password into the environment variable ${variable}, or run this in a terminal, where it is asked for. --user names another user.`,
+  });

@@ -1,0 +1,214 @@
+import type { MachineCheck } from '../diagnose/machine-checks.ts';
+import { DeployError } from '../error.ts';
+import { createGitHubClient, type Env, type GitHub, GitHubError } from '../github/client.ts';
+import {
+  apiUrlOfServer,
+  defaultGitHubServer,
+  exportTokenCommand,
+  isGitHubServer,
+  tokenForServer,
+} from '../github/server.ts';
+import { GITHUB } from '../report/doctor-report.ts';
+
+/** The repository and its settings that the workflows of a cluster use at GitHub. */
+export interface GitHubSetup {
+  /** `owner/name`, or null if the clone has no origin there. */
+  readonly repository: string | null;
+  /** The server of the clone's origin; without it, github.com. */
+  readonly host?: string | null;
+  /** The environment with the cluster's secrets: `starrocks`, or `starrocks-NAME` for a cluster in `clusters/NAME`. */
+  readonly environment: string;
+  /** Does cluster.yaml say that root has a password? */
+  readonly password: boolean;
+}
+
+/** Checks the settings on GitHub that the workflows need and cannot make: two environments, secrets and a variable. */
+export async function checkGitHubSettings(
+  { repository, host, environment, password }: GitHubSetup,
+  env: Env,
+): Promise<MachineCheck[]> {
+  const unknown = (seen: string, mend: string): MachineCheck[] => [
+    { host: GITHUB, check: 'environments, secrets and the runner', level: 'unknown', seen, mend },
+  ];
+  const server = host ?? defaultGitHubServer(env);
+  const token = tokenForServer(server, env);
+  const byHand = 'or follow the steps below by hand';
+  if (repository === null || host === null)
+    return unknown('this clone has no origin there', `Push it to GitHub first; ${byHand}`);
+  if (token === null)
+    return unknown(
+      `no token for ${server} was given, so nothing was checked`,
+      `${exportTokenCommand(server)}; ${byHand}`,
+    );
+  if (!(await isGitHubServer(server, env)))
+    return unknown(
+      `${server} does not answer as a GitHub server, so it got no token`,
+      'Follow the steps below by hand',
+    );
+  const github = createGitHubClient({ token, repository, api: apiUrlOfServer(server, env) });
+  const settings = await getOrNull<Settings>(github, `/repos/${repository}`).catch(() => null);
+  const all = await Promise.all(checks(environment, password, settings).map(check => runSettingCheck(github, check)));
+  return [...all, ...(settings?.has_issues === false ? [NO_ISSUES] : [])];
+}
+
+/** The settings of a repository, as GitHub's API returns them. */
+interface Settings {
+  readonly private?: boolean;
+  readonly has_issues?: boolean;
+}
+
+interface Check {
+  readonly check: string;
+  readonly path: string;
+  /** Returns what the answer lacks, or null. The answer is null if GitHub has no such thing. */
+  readonly lacks: (answer: Answer | null) => string | null;
+  readonly mend: string;
+  /** The text to print if nothing is missing. */
+  readonly ok: string;
+}
+
+interface Answer {
+  readonly secrets?: readonly { readonly name: string }[];
+  readonly deployment_branch_policy?: object | null;
+  readonly protection_rules?: readonly { readonly type: string; readonly reviewers?: readonly unknown[] }[];
+  readonly custom_deployment_protection_rules?: readonly {
+    readonly enabled: boolean;
+    readonly app?: { readonly slug?: string };
+  }[];
+  readonly value?: string;
+}
+
+const hasReviewers = (answer: Answer): boolean =>
+  answer.protection_rules?.some(rule => (rule.reviewers?.length ?? 0) > 0) === true;
+
+/** See https://docs.github.com/en/actions/how-tos/deploy/configure-and-manage-deployments/control-deployments */
+const customRules = (environment: string): Check => ({
+  check: `rules of GitHub Apps for ${environment}`,
+  path: `environments/${environment}/deployment_protection_rules`,
+  lacks: answer => {
+    const rules = (answer?.custom_deployment_protection_rules ?? []).filter(({ enabled }) => enabled);
+    const apps = rules.map(({ app }) => app?.slug ?? 'an App').join(', ');
+    return rules.length === 0 ? null : `${apps}: github.com fails every job that sets \`deployment: false\` there`;
+  },
+  mend: `Remove the rule, or write \`environment: ${environment}\` in the jobs of deploy-cluster.yml and drift.yml that set it`,
+  ok: 'none',
+});
+
+const NO_ISSUES: MachineCheck = {
+  host: GITHUB,
+  check: 'Issues',
+  level: 'warn',
+  seen: 'are switched off: drift fails its job, and no issue says what differs',
+  mend: 'gh repo edit --enable-issues',
+};
+
+function checks(environment: string, password: boolean, settings: Settings | null): Check[] {
+  const approval = `${environment}-approval`;
+  const command = (of: string): string => commands(environment).find(one => one.of === of)?.text ?? '';
+  const plan = (what: string, needs: string): string =>
+    settings?.private === true ? `; ${what} in a private repository need ${needs}` : '';
+  const secret = (name: string): Check => ({
+    check: `secret ${name}`,
+    path: `environments/${environment}/secrets?per_page=100`,
+    lacks: answer =>
+      answer?.secrets?.some(one => one.name === name) === true ? null : `is not in the environment ${environment}`,
+    mend: command(name),
+    ok: 'is there',
+  });
+  return [
+    {
+      check: `environment ${environment}`,
+      path: `environments/${environment}`,
+      lacks: answer => {
+        if (answer === null) return `is missing${plan('environments', 'GitHub Pro, Team or Enterprise')}`;
+        if ((answer.deployment_branch_policy ?? null) === null)
+          return 'can be used from every branch: everybody who can push one can read the secrets';
+        return hasReviewers(answer) ? 'has reviewers, for whom every plan and drift run waits' : null;
+      },
+      mend: command('environment'),
+      ok: 'is there, for chosen branches only',
+    },
+    secret('SSH_PRIVATE_KEY'),
+    ...(password ? [secret('STARROCKS_PASSWORD')] : []),
+    {
+      check: `environment ${approval}`,
+      path: `environments/${approval}`,
+      // Without reviewers, GitHub lets the job pass at once. Some plans have none for private repositories.
+      lacks: answer =>
+        answer === null
+          ? 'is missing: GitHub makes one without reviewers at the first deploy, and then every merge deploys at once'
+          : hasReviewers(answer)
+            ? null
+            : `has no reviewers: every merge deploys at once${plan('required reviewers', 'GitHub Enterprise')}`,
+      mend: command('approval'),
+      ok: 'has reviewers',
+    },
+    {
+      check: 'variable STARROCKS_RUNNER',
+      path: 'actions/variables/STARROCKS_RUNNER',
+      lacks: answer => (answer?.value ? null : "is not set: GitHub's own runners reach no private address"),
+      mend: command('runner'),
+      ok: 'is set',
+    },
+    customRules(environment),
+    customRules(approval),
+  ];
+}
+
+async function runSettingCheck(github: GitHub, { check, path, lacks, mend, ok }: Check): Promise<MachineCheck> {
+  try {
+    const missing = lacks(await getOrNull<Answer>(github, path));
+    if (missing === null) return { host: GITHUB, check, level: 'ok', seen: ok, mend: '' };
+    return { host: GITHUB, check, level: 'fail', seen: missing, mend };
+  } catch (error) {
+    if (!(error instanceof DeployError)) throw error;
+    const how = 'Give a token that may read environments, secrets and variables of this repository.';
+    return { host: GITHUB, check, level: 'unknown', seen: error.problem.message, mend: how };
+  }
+}
+
+const getOrNull = <T>(github: GitHub, path: string): Promise<T | null> =>
+  github.get<T>(path).catch(error => {
+    if (error instanceof GitHubError && error.status === 404) return null;
+    throw error;
+  });
+
+interface Command {
+  readonly of: string;
+  readonly text: string;
+}
+
+/** Quoted, so that no shell takes a bracket or a brace for a pattern. */
+const commands = (environment: string): readonly Command[] => [
+  {
+    of: 'environment',
+    text: `gh api -X PUT 'repos/{owner}/{repo}/environments/${environment}' -F 'deployment_branch_policy[protected_branches]=false' -F 'deployment_branch_policy[custom_branch_policies]=true' && gh api -X POST 'repos/{owner}/{repo}/environments/${environment}/deployment-branch-policies' -f name=main`,
+  },
+  { of: 'SSH_PRIVATE_KEY', text: `gh secret set SSH_PRIVATE_KEY --env ${environment} < ~/.ssh/id_ed25519` },
+  {
+    of: 'SSH_PASSPHRASE',
+    text: `gh secret set SSH_PASSPHRASE --env ${environment}   # asks; only when the key has one`,
+  },
+  {
+    of: 'STARROCKS_PASSWORD',
+    text: `gh secret set STARROCKS_PASSWORD --env ${environment}   # asks; only with starrocks.password`,
+  },
+  {
+    of: 'approval',
+    text: `gh api -X PUT 'repos/{owner}/{repo}/environments/${environment}-approval' -F 'reviewers[][type]=User' -F "reviewers[][id]=$(gh api user --jq .id)"`,
+  },
+  {
+    of: 'runner',
+    text: 'gh variable set STARROCKS_RUNNER --body self-hosted   # the label of a runner that reaches the machines',
+  },
+];
+
+/** Returns the instructions that set up GitHub from scratch, as lines. */
+export const gitHubSetupSteps = (environment: string): string[] => [
+  'On GitHub, once, for the workflows (with gh, in a clone):',
+  ...commands(environment).map(({ text }) => `  ${text}`),
+  '  Do it before the first merge: GitHub makes a missing environment without reviewers, and then every merge deploys.',
+  '  A private repository has environments with GitHub Pro, Team or Enterprise, and required reviewers with Enterprise.',
+  '  No environment may have a protection rule of a GitHub App: the jobs that set `deployment: false` fail with it.',
+  '  Only where GitHub has no hosted runners: gh variable set STARROCKS_PULL_REQUEST_RUNNER --body LABEL, of one that does not reach the machines.',
+];

@@ -1,0 +1,149 @@
+import { readFile, rename, writeFile } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { DeployError } from '../error.ts';
+import { problemText } from '../report/note-log.ts';
+import { readKnownHosts } from '../repository/known-hosts-file.ts';
+import {
+  type HostKey,
+  type KnownHosts,
+  keyFingerprint,
+  knownHostsLine,
+  knownKeysOf,
+  normalizeKnownHosts,
+  parseKnownHosts,
+  sshHostName,
+} from '../ssh/known-hosts.ts';
+import { askLine, canAsk } from './ask.ts';
+
+export interface SshAddress {
+  readonly host: string;
+  readonly port: number;
+}
+
+interface ConfirmedHostKeys {
+  readonly keys: readonly ScannedHostKey[];
+  /** `only shown`: nobody could be asked. `refused`: the person said no. */
+  readonly said: 'yes' | 'only shown' | 'refused';
+  /** False if some machine did not show its key. */
+  readonly isComplete: boolean;
+}
+
+/**
+ * Asks each machine for its host key, shows the fingerprints, and asks whether they are right.
+ * @param yes the person has compared the fingerprints already
+ */
+export async function scanAndConfirmHostKeys<P extends SshAddress>(
+  asked: readonly P[],
+  fetch: (place: P) => Promise<HostKey>,
+  { yes = false }: { readonly yes?: boolean },
+): Promise<ConfirmedHostKeys> {
+  const shown = await Promise.all(asked.map(place => scanHostKey(place, fetch)));
+  const keys = shown.flatMap(one => ('key' in one ? [one] : []));
+  // Scripts ignore ~/.ssh/known_hosts: only the project's file counts there.
+  const own = !yes && canAsk() ? await readProjectAndUserKnownHosts('') : [];
+  const judged = keys.map(one => ({ ...one, known: matchHostKey(own, one) }));
+  for (const { host, port, key, known } of judged)
+    process.stdout.write(
+      `${sshHostName(host, port)}  ${key.type}  ${keyFingerprint(key.blob)}${MATCH_LABELS[known]}\n`,
+    );
+  for (const one of shown) if ('error' in one) process.stderr.write(`${problemText(one.error.problem)}\n`);
+  const open = judged.filter(({ known }) => known !== 'same');
+  const said = yes || open.length === 0 ? 'yes' : await confirmFingerprints(open);
+  return { keys, said, isComplete: keys.length === shown.length };
+}
+
+const MATCH_LABELS: Record<HostKeyMatch, string> = {
+  same: '  known to you',
+  other: '  NOT the key in your ~/.ssh/known_hosts',
+  none: '',
+};
+
+async function confirmFingerprints(keys: readonly ScannedHostKey[]): Promise<ConfirmedHostKeys['said']> {
+  process.stdout.write(`To see the fingerprints on a machine itself, run there: ${fingerprintCommands(keys)}\n`);
+  if (!canAsk()) return 'only shown';
+  const which = keys.length === 1 ? 'it' : `all ${keys.length}`;
+  const answer = await askLine(`Are these the machines' own fingerprints? Write "yes" to trust ${which}: `);
+  return answer?.toLowerCase() === 'yes' ? 'yes' : 'refused';
+}
+
+/** Returns the shell commands that print the fingerprints of these key types on the machine itself. */
+function fingerprintCommands(keys: readonly { readonly key: HostKey }[]): string {
+  const kinds = new Set(keys.map(({ key }) => /ed25519|ecdsa|rsa/.exec(key.type)?.[0] ?? '*'));
+  return [...kinds].map(kind => `ssh-keygen -lf /etc/ssh/ssh_host_${kind}_key.pub`).join('; ');
+}
+
+async function scanHostKey<P extends SshAddress>(
+  place: P,
+  fetch: (place: P) => Promise<HostKey>,
+): Promise<ScannedHostKey | { readonly error: DeployError }> {
+  try {
+    return { host: place.host, port: place.port, key: await fetch(place) };
+  } catch (error) {
+    if (error instanceof DeployError) return { error };
+    throw error;
+  }
+}
+
+export interface ScannedHostKey {
+  readonly host: string;
+  readonly port: number;
+  readonly key: HostKey;
+}
+
+/** `other`: the key is revoked, or known_hosts has a different key of that type for the machine. */
+type HostKeyMatch = 'same' | 'other' | 'none';
+
+function matchHostKey(known: KnownHosts, { host, port, key }: ScannedHostKey): HostKeyMatch {
+  const { keys, revoked } = knownKeysOf(known, host, port);
+  const holds = (all: readonly HostKey[]) => all.some(one => one.blob.equals(key.blob));
+  if (holds(revoked)) return 'other';
+  if (holds(keys)) return 'same';
+  return keys.some(({ type }) => type === key.type) ? 'other' : 'none';
+}
+
+/** Appends the keys to the text of a known_hosts file, and keeps its line ends. @throws DeployError E_NOT_WRITTEN */
+export function withAddedHostKeys(read: string, seen: readonly ScannedHostKey[], file: string): string {
+  const text = normalizeKnownHosts(read);
+  const end = /\r\n/.test(text) ? '\r\n' : '\n';
+  const whole = text === '' || /[\r\n]$/.test(text) ? text : text + end;
+  const next = whole + seen.map(({ host, port, key }) => knownHostsLine(host, port, key) + end).join('');
+  const known = parseKnownHosts(next);
+  const lost = seen.filter(one => matchHostKey(known, one) !== 'same');
+  if (lost.length === 0) return next;
+  const names = lost.map(({ host, port }) => sshHostName(host, port)).join(', ');
+  throw new DeployError({
+    code: 'E_NOT_WRITTEN',
+    message: `${file} was not changed: in it, the key of ${names} is revoked.`,
+    hint: 'Give that machine a new host key, or remove the line with @revoked; then run `npm run trust` again.',
+  });
+}
+
+/** Adds the keys to the file. It is replaced by a rename, so a kill or a full disk leaves the old one whole. */
+export async function addHostKeys(file: string, seen: readonly ScannedHostKey[]): Promise<void> {
+  const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT') return '';
+    throw error;
+  });
+  await writeFile(`${file}.next`, withAddedHostKeys(text, seen, file));
+  await rename(`${file}.next`, file);
+}
+
+/**
+ * Reads the host keys that the project and the person at the terminal trust: `file`, and ~/.ssh/known_hosts. A missing
+ * file has none.
+ * @throws DeployError E_KNOWN_HOSTS with the line
+ */
+export async function readProjectAndUserKnownHosts(file: string): Promise<KnownHosts> {
+  const own = await readFile(join(homedir(), '.ssh', 'known_hosts'), 'utf8').catch(() => '');
+  return [...(await readKnownHosts(file)), ...own.split('\n').flatMap(parseLineOrSkip)];
+}
+
+/** Skips broken lines, as OpenSSH does, and lines of certificate authorities, which name no host key. */
+function parseLineOrSkip(line: string): KnownHosts {
+  try {
+    return parseKnownHosts(line);
+  } catch {
+    return [];
+  }
+}

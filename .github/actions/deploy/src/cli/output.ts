@@ -1,0 +1,58 @@
+import { Writable } from 'node:stream';
+import { StringDecoder } from 'node:string_decoder';
+
+/** Writes a line to standard output. */
+export const printLine = (text: string): void => void process.stdout.write(`${text}\n`);
+
+/** Writes a line for the person to standard error, because a program may read standard output. */
+export const printNotice = (text: string): void => void process.stderr.write(`${text}\n`);
+
+/** Longer lines are passed on in pieces. */
+const MAX_LINE_LENGTH = 64_000;
+
+/**
+ * A stream that splits the output of a remote program into lines.
+ * @param take returns a promise while the reader of the lines is slower than the program
+ */
+export class LineSplitter extends Writable {
+  #rest = '';
+
+  constructor(take: (line: string) => void | Promise<void>) {
+    const text = new StringDecoder('utf8');
+    super({
+      write: (chunk, _encoding, done) => {
+        const lines = (this.#rest + text.write(chunk)).split('\n');
+        this.#rest = lines.pop() ?? '';
+        if (this.#rest.length > MAX_LINE_LENGTH) lines.push(this.#rest.slice(0, MAX_LINE_LENGTH));
+        this.#rest = this.#rest.length > MAX_LINE_LENGTH ? this.#rest.slice(MAX_LINE_LENGTH) : this.#rest;
+        takeEachLine(lines, take).then(() => done(), done);
+      },
+      final: done => {
+        const last = this.#rest + text.end();
+        takeEachLine(last === '' ? [] : [last], take).then(() => done(), done);
+      },
+    });
+  }
+}
+
+async function takeEachLine(lines: readonly string[], take: (line: string) => void | Promise<void>): Promise<void> {
+  for (const line of lines) {
+    const slow = take(line);
+    if (slow !== undefined) await slow;
+  }
+}
+
+/** One promise for each full stream, shared by all writers. It resolves when the stream has drained. */
+const catchingUp = new Map<NodeJS.WriteStream, Promise<void>>();
+
+/** Writes, and returns a promise if the stream is full. A closed pipe (`| head`) also ends the wait. */
+export function writeWithBackpressure(to: NodeJS.WriteStream, text: string): void | Promise<void> {
+  if (to.write(text)) return undefined;
+  const there = catchingUp.get(to);
+  if (there !== undefined) return there;
+  const done = new Promise<void>(resolve => {
+    to.once('drain', resolve).once('close', resolve);
+  }).then(() => void catchingUp.delete(to));
+  catchingUp.set(to, done);
+  return done;
+}

@@ -1,0 +1,145 @@
+import { existsSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { DeployError } from '../error.ts';
+import { Keyring, SSH_CONFIG_NOT_READ_HINT, unusableKeysNote } from '../ssh/credentials.ts';
+import { keyTypeOf } from '../ssh/known-hosts.ts';
+import { agentKey, FileKey, isSupportedKey, listAgentKeys } from '../ssh/own-key.ts';
+import { needsPassphrase, publicKeyOf, readPrivateKey } from '../ssh/private-key.ts';
+import { askHidden, canAsk } from './ask.ts';
+
+/** The default file names of ssh-keygen. */
+const DEFAULTS = ['id_ed25519', 'id_ecdsa', 'id_rsa'];
+
+let last: { readonly identity: string | undefined; readonly keys: Promise<Keyring> } | null = null;
+
+/**
+ * Finds the SSH keys of the person at the terminal: the file `identity`, else SSH_PRIVATE_KEY, else those in ssh-agent
+ * and in ~/.ssh. Later calls return the same keys, so the person types a passphrase once.
+ * @throws DeployError E_NO_KEY, E_KEY_FORMAT
+ */
+export function loadUserKeys(identity: string | undefined): Promise<Keyring> {
+  if (last === null || last.identity !== identity) last = { identity, keys: findKeys(identity) };
+  return last.keys;
+}
+
+async function findKeys(identity: string | undefined): Promise<Keyring> {
+  const given = process.env['SSH_PRIVATE_KEY'];
+  if (identity === undefined && given) return new Keyring([await unlockKey(given, 'SSH_PRIVATE_KEY')]);
+  const socket = process.env['SSH_AUTH_SOCK'];
+  const agent: Agent = { socket: socket ?? '', keys: socket ? await listAgentKeys(socket) : [] };
+  return identity === undefined ? loadDefaultKeys(agent) : loadIdentity(identity, agent);
+}
+
+interface Agent {
+  readonly socket: string;
+  /** Public halves, also of keys that this program cannot use. */
+  readonly keys: readonly Buffer[];
+}
+
+/** The file may also be the public half of a key in ssh-agent. Then the agent signs, and needs no passphrase. */
+async function loadIdentity(file: string, { socket, keys }: Agent): Promise<Keyring> {
+  const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
+    throw noKey(`The private key ${file} cannot be read: ${error.code ?? error}.`);
+  });
+  const publicKey = publicKeyOf(text) ?? (await publicFile(file)) ?? publicLine(text);
+  const held = keys.find(key => publicKey?.equals(key) === true && isSupportedKey(key));
+  const locked = publicLine(text) !== null || needsPassphrase(text, null);
+  const key = held !== undefined && locked ? agentKey(socket, held) : await unlockKey(text, file);
+  return new Keyring([key], unsupportedKeysBeside([file]));
+}
+
+/** As OpenSSH does: first keys of ssh-agent that are also in ~/.ssh, then its others, then those that only ~/.ssh has. */
+async function loadDefaultKeys({ socket, keys }: Agent): Promise<Keyring> {
+  const paths = DEFAULTS.map(name => join(homedir(), '.ssh', name));
+  const read = await Promise.all(paths.map(path => fileKey(path).catch((error: unknown) => error)));
+  const files = read.filter(one => one instanceof FileKey);
+  const holds = (own: FileKey, key: Buffer) => own.publicKey?.equals(key) === true;
+  const usable = keys.filter(isSupportedKey);
+  // Programs that keep keys themselves leave only the public half in ~/.ssh.
+  const publicKeys = await Promise.all(paths.map(publicFile));
+  const inBoth = usable.filter(key =>
+    [...publicKeys, ...files.map(file => file.publicKey)].some(own => own?.equals(key)),
+  );
+  const ordered = [
+    ...[...inBoth, ...usable.filter(key => !inBoth.includes(key))].map(key => agentKey(socket, key)),
+    ...files
+      .filter(file => !usable.some(key => holds(file, key)))
+      // A key whose public half is unknown can be offered only after its passphrase was typed.
+      .toSorted((a, b) => Number(a.publicKey === null) - Number(b.publicKey === null)),
+  ];
+  const unusable = [
+    ...new Set(keys.filter(key => !isSupportedKey(key)).map(kindInAgent)),
+    ...unsupportedKeysBeside(paths),
+  ];
+  if (ordered.length > 0) return new Keyring(ordered, unusable);
+  const damaged = read.find(one => one instanceof DeployError);
+  throw (
+    damaged ??
+    noKey(
+      `No SSH key was found: SSH_PRIVATE_KEY is empty, ssh-agent offers no key, and ~/.ssh has no id_ed25519, id_ecdsa or id_rsa.${unusableKeysNote(unusable)}`,
+    )
+  );
+}
+
+/** null: there is no such file. @throws DeployError E_KEY_FORMAT, E_NO_KEY */
+async function fileKey(path: string): Promise<FileKey | null> {
+  const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT') return null;
+    throw noKey(`The private key ${path} cannot be read: ${error.code ?? error}.`);
+  });
+  return text === null ? null : new FileKey(path, text, await publicFile(path), () => passphraseOf(text, path));
+}
+
+const publicFile = (path: string): Promise<Buffer | null> =>
+  readFile(`${path}.pub`, 'utf8').then(publicLine, () => null);
+
+/** The key of a line as in a .pub file; null if it is none. */
+function publicLine(text: string): Buffer | null {
+  const [type, base64 = ''] = text.trim().split(/\s+/);
+  const blob = Buffer.from(base64, 'base64');
+  return keyTypeOf(blob) === type && type !== '' ? blob : null;
+}
+
+/** Names the certificates and security keys beside these files, which `ssh` would use and this program cannot. */
+function unsupportedKeysBeside(paths: readonly string[]): string[] {
+  const names = paths.flatMap(path => [
+    [`${path}-cert.pub`, 'certificate'],
+    [`${path}_sk`, 'security key'],
+  ]);
+  return names.flatMap(([path = '', kind]) => (existsSync(path) ? [`the ${kind} ${path}`] : []));
+}
+
+const kindInAgent = (key: Buffer): string => {
+  const type = keyTypeOf(key);
+  return `${/-cert-v\d+@/.test(type) ? 'the certificate' : `the ${type} key`} in ssh-agent`;
+};
+
+const noKey = (message: string): DeployError =>
+  new DeployError({
+    code: 'E_NO_KEY',
+    message,
+    hint: `Load a key with \`ssh-add FILE\`, or choose one with \`--identity FILE\`. ${SSH_CONFIG_NOT_READ_HINT}`,
+  });
+
+/** Asks for the passphrase at once, because an explicitly chosen key has to work. @throws DeployError E_KEY_FORMAT */
+async function unlockKey(text: string, source: string): Promise<FileKey> {
+  const key = new FileKey(source, text, null, () => passphraseOf(text, source));
+  if (key.state === 'locked') await key.unlock();
+  if (key.state === 'closed') readPrivateKey(text, process.env['SSH_PASSPHRASE'] || null);
+  return key;
+}
+
+const TRIES = 3;
+
+/** Returns SSH_PASSPHRASE, or asks for another one if that is wrong; null if nobody gives the right one. */
+async function passphraseOf(key: string, source: string): Promise<string | null> {
+  let passphrase = process.env['SSH_PASSPHRASE'] || null;
+  for (let tried = 0; needsPassphrase(key, passphrase); tried += 1) {
+    if (tried === TRIES || !canAsk()) return null;
+    passphrase = await askHidden(`Passphrase of ${source}: `, 'SSH_PASSPHRASE');
+    if (!passphrase) return null;
+  }
+  return passphrase;
+}

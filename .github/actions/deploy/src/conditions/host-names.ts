@@ -1,0 +1,175 @@
+import { compareAddresses, isNameAddress } from '#compiler/contract/address.ts';
+import { abbreviateList } from '#compiler/diagnostics/wording.ts';
+import { allServicesOf } from '../world/placement.ts';
+import { commandChange, conditionFromFacts, type MachineChange, type MachineEvidence, safeFix } from './condition.ts';
+import { addToEtcHosts, HOSTS_TEMPLATE_FACT } from './next-boot.ts';
+
+/** The answers that one machine gets when it looks up a name. */
+export interface NameLookup {
+  readonly name: string;
+  /** null if it knows no address. */
+  readonly address: string | null;
+  /** The name of that address; null if it has none. */
+  readonly back: string | null;
+}
+
+/** Reads `db-1.internal=10.0.0.1=db-1.internal db-2.internal=?=?`, as `known_names` in probe.sh prints it. */
+const parseNameLookups = (said: string): NameLookup[] =>
+  said
+    .split(' ')
+    .filter(one => one !== '')
+    .map(one => {
+      const [name = '', address, back] = one.split('=').map(word => (word === '?' ? null : word));
+      return { name: name ?? '', address: address ?? null, back: back ?? null };
+    })
+    .toSorted((a, b) => compareAddresses(a.name, b.name));
+
+/** The probe whose output `parseNameLookups` reads. */
+const NAME_LOOKUPS_FACT = { known_names: 'known_names "$3"' } as const;
+
+/** Name of a fact that is collected from all machines: the address that each one resolves for its own name. */
+export const OWN_ADDRESSES_FACT = 'own_addresses';
+
+const onlyItself = /^127\.0\.[01]\.1$/;
+
+interface NameFault {
+  readonly says: string;
+  /**
+   * Whether the fault keeps nodes from finding each other. Otherwise it breaks a rule of StarRocks, which still runs.
+   */
+  readonly stops: boolean;
+  /** Lines for the machine's /etc/hosts, for the names whose addresses are known. */
+  readonly lines: readonly string[];
+}
+
+/** Returns the first thing that is wrong with the names there, because it may explain the others. */
+function firstNameFault(facts: Readonly<Record<string, string>>, { host }: MachineEvidence): NameFault | null {
+  const all = parseNameLookups(facts['known_names'] ?? '');
+  const owners = new Map(parseNameLookups(facts[OWN_ADDRESSES_FACT] ?? '').map(one => [one.name, one.address]));
+  const lines = (names: readonly NameLookup[]): string[] =>
+    names.flatMap(({ name }) => (owners.get(name) == null ? [] : [`${owners.get(name)} ${name}`]));
+  const listed = (names: readonly NameLookup[]): string => names.map(({ name }) => name).join(', ');
+  const own = all.find(({ name }) => name === host.address);
+  if (own?.address != null && onlyItself.test(own.address)) {
+    const says = `${host.address} is ${own.address} on that machine itself, where no other machine reaches it.`;
+    return { says, stops: true, lines: lines([own]) };
+  }
+  const unknown = all.filter(({ address }) => address === null);
+  if (unknown.length > 0)
+    return { says: `${host.address} knows no address of ${listed(unknown)}.`, stops: true, lines: lines(unknown) };
+  const other = all.find(({ name, address }) => owners.get(name) != null && owners.get(name) !== address);
+  if (other !== undefined) {
+    const says = `On ${host.address}, ${other.name} is ${other.address}, but that machine has ${owners.get(other.name)}.`;
+    return { says, stops: true, lines: [] };
+  }
+  const backwards = all.find(({ name, back }) => name !== host.address && back !== name);
+  if (backwards === undefined) return null;
+  const { name, address, back } = backwards;
+  return { says: `On ${host.address}, ${address} has ${back ?? 'no name'}, not ${name}.`, stops: false, lines: [] };
+}
+
+const factsOf = ({ answer }: MachineEvidence) => answer?.machine ?? {};
+
+/** StarRocks calls the nodes of such a cluster by the names of their machines (FQDN mode). */
+export const HOST_NAMES_RESOLVE = conditionFromFacts({
+  name: 'names of the machines',
+  on: 'named',
+  before: 'start',
+  refuses: examined => (firstNameFault(factsOf(examined), examined)?.stops ? 'E_NAMES' : null),
+  asks: NAME_LOOKUPS_FACT,
+  wrong: (_, examined) => firstNameFault(factsOf(examined), examined)?.says ?? false,
+  why: 'The nodes of this cluster find each other by the names of their machines, and by the names of their addresses.',
+  fixAsks: HOSTS_TEMPLATE_FACT,
+  fix: examined => {
+    const { lines = [] } = firstNameFault(factsOf(examined), examined) ?? {};
+    return safeFix(
+      'On every machine, write a line `ADDRESS NAME` for each machine into /etc/hosts, above all others with that address, or correct the name server',
+      addToEtcHosts(examined, lines),
+    );
+  },
+});
+
+/** Returns the address that each machine resolves for its own name, in the format of `parseNameLookups`. */
+export const ownAddresses = (all: readonly MachineEvidence[]): string =>
+  all
+    .flatMap(one => {
+      const own = parseNameLookups(factsOf(one)['known_names'] ?? '').find(({ name }) => name === one.host.address);
+      return own?.address == null || onlyItself.test(own.address) ? [] : [`${own.name}=${own.address}`];
+    })
+    .join(' ');
+
+/** Returns the IPs of the other machines, for firewall rules; null if one of their names does not resolve. */
+export function resolvedAddresses(others: readonly string[], examined: MachineEvidence): readonly string[] | null {
+  const all = new Map(parseNameLookups(factsOf(examined)['known_names'] ?? '').map(one => [one.name, one.address]));
+  const found = others.map(other => (isNameAddress(other) ? (all.get(other) ?? null) : other));
+  return found.every(one => one !== null) ? found : null;
+}
+
+/** A running container whose copy of /etc/hosts has other addresses than the machine resolves. */
+interface OldCopy {
+  readonly container: string;
+  /** Path of the copy on the machine. */
+  readonly path: string;
+  /** The outdated names, each with the address that the machine resolves. */
+  readonly names: readonly { readonly name: string; readonly address: string }[];
+}
+
+/** Reads `CONTAINER PATH NAME=ADDRESS …;`, as `copied_names` in probe.sh prints it. */
+function oldCopies({ host, answer, files }: MachineEvidence): OldCopy[] {
+  const { known_names = '', copied_names = '' } = answer?.machine ?? {};
+  const found = new Map(parseNameLookups(known_names).map(({ name, address }) => [name, address]));
+  const compose = files?.get('docker-compose.yml')?.toString() ?? '';
+  return copied_names.split(';').flatMap(one => {
+    const [container = '', path = '', ...differing] = one.split(' ');
+    const names = parseNameLookups(differing.join(' ')).flatMap(({ name, address: copied }) => {
+      const address = found.get(name) ?? null;
+      // The start scripts write the machine's own name, and those of `extra_hosts`.
+      const isWritten = name === host.address || compose.includes(`- ${copied} ${name}\n`);
+      return isWritten || address === null || address === copied ? [] : [{ name, address }];
+    });
+    const isOurs = allServicesOf(host).some(({ name }) => name === container);
+    return isOurs && names.length > 0 ? [{ container, path, names }] : [];
+  });
+}
+
+const oldNames = (examined: MachineEvidence): string[] => [
+  ...new Set(oldCopies(examined).flatMap(({ names }) => names.map(({ name }) => name))),
+];
+
+/** Takes FILE NAMES LINE…. It writes into the same file, because the container has that one mounted. */
+const REPLACE_LINES = `file=$1 names=$2; shift 2
+others=$(awk -v names=" $names " '{ for (i = 2; i <= NF && $i !~ /^#/; i++) if (index(names, " " $i " ")) next } 1' "$file") &&
+  printf '%s\\n' "$@" "$others" >"$file"`;
+
+const renew = ({ path, names }: OldCopy): MachineChange =>
+  commandChange(
+    'sh',
+    '-c',
+    REPLACE_LINES,
+    'sh',
+    path,
+    names.map(({ name }) => name).join(' '),
+    ...names.map(({ name, address }) => `${address} ${name}`),
+  );
+
+export const CONTAINER_HOSTS_CURRENT = conditionFromFacts({
+  name: 'names in running containers',
+  on: 'named',
+  before: 'change',
+  // Refuses only if a new machine could not join. Otherwise this deploy may be the one that brings a node back.
+  refuses: examined =>
+    oldNames(examined).some(name => examined.fleet.machines.get(name)?.containers.length === 0) ? 'E_NAMES' : null,
+  asks: { ...NAME_LOOKUPS_FACT, copied_names: 'copied_names "$3"' },
+  wrong: (_, examined) => {
+    const containers = oldCopies(examined).map(({ container }) => container);
+    const names = abbreviateList(oldNames(examined), 5);
+    const seen = `On ${examined.host.address}, the address of ${names} is old or missing in ${containers.join(', ')}.`;
+    return containers.length > 0 && seen;
+  },
+  why: 'A container keeps the copy of /etc/hosts that it got at its start.',
+  fix: examined => ({
+    todo: 'Write the new addresses into the running containers, without a restart',
+    command: 'npm run doctor -- --fix',
+    changes: oldCopies(examined).map(renew),
+  }),
+});

@@ -1,0 +1,227 @@
+import { hostPort, isNameAddress, shortIpv6 } from '#compiler/contract/address.ts';
+import type { Condition } from '../conditions/condition.ts';
+import { describeFullDisk, formatGigabytes } from '../conditions/disks.ts';
+import { describeBlockedRoute, isBlockedConnection } from '../conditions/network.ts';
+import { type FeNode, isContainerRunning, neverRan } from '../world/cluster-view.ts';
+import { majority } from '../world/gates.ts';
+import { isTimedOutAnswer } from '../world/liveness.ts';
+import { openedPorts } from '../world/placement.ts';
+import { machineEvidenceOf, type NodeEvidence } from './evidence.ts';
+import { exitMayBeTransient, firstLogError, lastMatchingLine } from './logs.ts';
+
+/** Returns what was seen, or null if the symptom is absent. A healthy node must never show a symptom. */
+export type Symptom = (evidence: NodeEvidence) => string | null;
+
+export const inLog =
+  (sign: RegExp): Symptom =>
+  ({ log }) =>
+    lastMatchingLine(log, sign);
+
+/** Looks only at a wait that may still go on, because every healthy join waits a little. */
+export const inLogWhileWaiting =
+  (sign: RegExp): Symptom =>
+  ({ waiting }) =>
+    lastMatchingLine(waiting, sign);
+
+/**
+ * Finds an exception with this method in its stack trace. Neither is enough alone: healthy starts log the method too.
+ */
+export const exceptionInMethod =
+  (exception: string, method: string): Symptom =>
+  ({ log }) =>
+    new RegExp(`^.*${exception}.*(?=(?:\\n\\s+at .*){1,5}\\.${method}\\()`, 'm').exec(log)?.[0].trim().slice(0, 300) ??
+    null;
+
+export const inRowError =
+  (sign: RegExp): Symptom =>
+  ({ error }) =>
+    sign.test(error) ? `ErrMsg: ${error}` : null;
+
+export const anySymptom =
+  (...signs: readonly Symptom[]): Symptom =>
+  evidence =>
+    signs.map(sign => sign(evidence)).find(seen => seen !== null) ?? null;
+
+export const onlyForKind =
+  (kind: 'fe' | 'be', sign: Symptom): Symptom =>
+  evidence =>
+    evidence.node.service.kind === kind ? sign(evidence) : null;
+
+export const machineFact = ({ answer }: NodeEvidence, name: string): string => answer?.machine[name] ?? '?';
+
+export const containerStateOf = ({ answer, node }: NodeEvidence) => answer?.containers[node.service.name];
+
+/** Finds the engine's message about a container that it could not start. */
+export const inDockerError =
+  (sign: RegExp): Symptom =>
+  evidence => {
+    const error = containerStateOf(evidence)?.error ?? '';
+    return sign.test(error) ? error : null;
+  };
+
+/** Turns a machine condition into a symptom, with the sentence that `doctor` and a deploy would show. */
+export const failsCondition =
+  ({ wrong }: Pick<Condition, 'wrong'>): Symptom =>
+  evidence => {
+    const examined = machineEvidenceOf(evidence);
+    return (examined !== null && wrong(examined)) || null;
+  };
+
+/** A disk with fewer free bytes than this may be the reason why a node is down. */
+const FULL = 1e9;
+
+export const fullStorageDisk = failsCondition({ wrong: examined => describeFullDisk(examined, 'storage', FULL) });
+
+export function fullDockerDisk(evidence: NodeEvidence): string | null {
+  const free = Number(machineFact(evidence, 'docker_root_free_kib') || '?') * 1024;
+  return free < FULL ? `${formatGigabytes(free)} free on the disk of Docker's own folder` : null;
+}
+
+/** The kernel log also has kills of other programs, and old ones. */
+const KILLED = { fe: /\(java\)/, be: /\(starrocks_be\)/ };
+
+export function outOfMemory(evidence: NodeEvidence): string | null {
+  const state = containerStateOf(evidence);
+  const code = state?.exit_code ?? evidence.node.container?.exit?.code;
+  if (state?.oom_killed ?? evidence.node.container?.exit?.oom_killed) {
+    // The exit code is 0 once Docker has started the container again.
+    return code ? `the container exited with ${code}, OOMKilled` : 'Docker says OOMKilled';
+  }
+  const last = machineFact(evidence, 'last_oom_kill');
+  return code === 137 && KILLED[evidence.node.service.kind].test(last)
+    ? `the container exited with 137, and the kernel log says: ${last}`
+    : null;
+}
+
+/** Other processors, such as ARM, need no AVX2. */
+export const illegalInstruction: Symptom = evidence =>
+  machineFact(evidence, 'avx2') === '-' ? null : lastMatchingLine(evidence.log, /SIGILL|Illegal instruction/);
+
+export function takenPort({ node }: NodeEvidence): string | null {
+  const strangers = node.machine?.listeners.filter(
+    one => one.service !== node.service.name && Object.values(openedPorts(node.service)).includes(one.port),
+  );
+  // A process that is just ending has no owner any more, so prefer one that has.
+  const stranger = strangers?.find(one => one.owner !== '?') ?? strangers?.[0];
+  return stranger === undefined ? null : `port ${stranger.port} is held by ${stranger.service ?? stranger.owner}`;
+}
+
+/** Docker counts restarts over the whole life of a container: only a young process shows that they go on. */
+const YOUNG_SECONDS = 120;
+const MANY_RESTARTS = 2;
+
+export function crashLoop(evidence: NodeEvidence): string | null {
+  const { node } = evidence;
+  const state = containerStateOf(evidence);
+  const status = state?.status ?? node.container?.state;
+  const restarts = state?.restarts ?? node.container?.restarts ?? 0;
+  const age = Number(machineFact(evidence, 'now')) - Date.parse(node.container?.started_at ?? '') / 1000;
+  // Without the machine's own clock, the exit code of the last process says that it has just ended.
+  const isYoung = Number.isNaN(age) ? node.container?.exit !== undefined : age < YOUNG_SECONDS;
+  const young = status === 'running' && restarts > MANY_RESTARTS && isYoung;
+  if (status !== 'restarting' && !young) return null;
+  const code = status === 'restarting' && state !== undefined ? `, exit code ${state.exit_code}` : '';
+  const error = firstLogError(evidence.log);
+  return `${restarts} restarts${code}${error === null ? '' : `: ${error}`}`;
+}
+
+/** Whether the node crashes for a reason of its own. An FE that lacks its peers exits too, but recovers with them. */
+export const crashesOnItsOwn = (evidence: NodeEvidence): boolean =>
+  crashLoop(evidence) !== null && !exitMayBeTransient(evidence.log);
+
+/** Returns the cluster id on the node's disk and the one in the rows; null if they agree or one is unknown. */
+function clusterIds({ v, node }: NodeEvidence): { readonly disk: string; readonly rows: string } | null {
+  const rows = v.rows?.frontends[0]?.cluster_id;
+  const data = node.service.kind === 'fe' ? node.machine?.fe : node.machine?.be[node.service.name];
+  const disk = data?.cluster_id ?? null;
+  return rows === undefined || disk === null || disk === rows ? null : { disk, rows };
+}
+
+const frontendsOf = ({ v }: NodeEvidence, id: string): number =>
+  v.frontends.filter(({ machine }) => machine?.fe.cluster_id === id).length;
+
+/**
+ * Detects rows of a foreign cluster. An FE that founded its own cluster answers with its own rows, and no FE
+ * contradicts it while the true leader is down. The data of all other nodes must then stay where it is.
+ */
+export function rowsOfAnotherCluster(evidence: NodeEvidence): string | null {
+  const ids = clusterIds(evidence);
+  if (ids === null) return null;
+  const [ours, theirs] = [frontendsOf(evidence, ids.disk), frontendsOf(evidence, ids.rows)];
+  return ours > theirs
+    ? `${evidence.v.rows?.asked} shows the cluster ${ids.rows}, and ${ours} of ${evidence.v.frontends.length} FEs carry ${ids.disk}`
+    : null;
+}
+
+/** Compares the id on the disk with that of the rows, because ErrMsg stays empty for the first half minute (seen). */
+export function clusterIdMismatch(evidence: NodeEvidence): string | null {
+  const ids = clusterIds(evidence);
+  return ids === null || rowsOfAnotherCluster(evidence) !== null
+    ? null
+    : `cluster id ${ids.disk} on the disk, and ${ids.rows} in SHOW FRONTENDS`;
+}
+
+/** FrontendOptions.initAddrUseIp logs the address that it took. */
+export function addressMismatch({ node, log }: NodeEvidence): string | null {
+  const line = lastMatchingLine(log, /Use IP init local addr, IP: /);
+  const [, logged] = /IP: \S*\/(\d+\.\d+\.\d+\.\d+|[\da-f]+:[\da-f:]+)/.exec(line ?? '') ?? [];
+  const taken = shortIpv6(logged ?? '') ?? logged;
+  return line === null || taken === undefined || taken === node.host.address || isNameAddress(node.host.address)
+    ? null
+    : line;
+}
+
+/** Followers that no deploy has reached yet have no vote. */
+const votes = (node: FeNode): boolean => node.service.role === 'follower' && !neverRan(node);
+
+export function lostQuorum({ v }: NodeEvidence): string | null {
+  if (v.rows !== null) return null;
+  const voters = v.frontends.filter(votes);
+  const awake = voters.filter(isContainerRunning).length;
+  const needed = majority(voters.length);
+  return awake < needed ? `${awake} of ${voters.length} followers run, and ${needed} are needed` : null;
+}
+
+export function blockedRoutes({ routes }: NodeEvidence): string | null {
+  const shut = routes.filter(route => isBlockedConnection(route.found));
+  return shut.length === 0 ? null : shut.map(describeBlockedRoute).join(', ');
+}
+
+/** Finds the FE that be-entrypoint.sh could not reach. */
+const asked = (line: string): readonly (string | undefined)[] =>
+  /Can this machine reach \[?([\w.:-]+)\]?:(\d+)\?/.exec(line) ?? [];
+
+export function wrongFeHost({ v, waiting }: NodeEvidence): string | null {
+  const line = lastMatchingLine(waiting, /be-entrypoint: .*[\w\]]:\d+/);
+  if (line === null) return null;
+  const [, host, port] = /([\w.:-]+)\]?:(\d+) (?:answers|does)/.exec(line) ?? asked(line);
+  if (host === undefined) return null;
+  const isFe = v.frontends.some(fe => fe.host.address === host);
+  return isFe && Number(port) === v.desired.fe_ports.query_port ? null : line;
+}
+
+/** Skips FEs that nobody has deployed yet: they refuse connections too, but nobody waits for them. */
+export function refusedByPeer({ v, routes }: NodeEvidence): string | null {
+  if (v.rows !== null) return null;
+  const deployed = new Set(v.frontends.filter(fe => fe.container !== null).map(fe => fe.host.address));
+  const refused = routes.find(route => route.found === 'refused' && deployed.has(route.to));
+  return refused === undefined ? null : `${refused.from} is refused by ${hostPort(refused.to, refused.port)}`;
+}
+
+export function notListening({ error, node, routes }: NodeEvidence): string | null {
+  if (!isContainerRunning(node)) return null;
+  const refused = routes.find(route => route.to === node.host.address && route.found === 'refused');
+  if (refused !== undefined) return `${hostPort(refused.to, refused.port)} (${refused.name}) refuses ${refused.from}`;
+  return /Connection refused/i.test(error) ? `ErrMsg: ${error}` : null;
+}
+
+export function answerTimedOut({ v, node }: NodeEvidence): string | null {
+  const answer = v.world.answers[node.key];
+  return isTimedOutAnswer(answer) ? answer.reason : null;
+}
+
+/** Docker restarts a container that exits by itself, so somebody must have stopped this one. */
+export const containerStopped: Symptom = ({ node }) =>
+  node.container?.state === 'exited' || node.container?.state === 'paused'
+    ? `its container is ${node.container.state}`
+    : null;

@@ -1,0 +1,62 @@
+import { isIpv6 } from '#compiler/contract/address.ts';
+import { abbreviateList } from '#compiler/diagnostics/wording.ts';
+import { escapeMarkdown } from './markdown.ts';
+
+/** Whether the address at this index is a whole word: `10.0.0.1` is in `10.0.0.1:9030`, but not in `10.0.0.12`. */
+function isWholeAddress(text: string, address: string, at: number): boolean {
+  const before = text.charAt(at - 1);
+  const after = text.slice(at + address.length, at + address.length + 2);
+  if (/[\w.-]/.test(before) || /^[.-]?\w/.test(after)) return false;
+  return !isIpv6(address) || (before !== ':' && !/^:[\w:]/.test(after));
+}
+
+/** Returns where a text first names an address; -1 if it does not. */
+export function indexOfAddress(text: string, address: string): number {
+  for (let at = text.indexOf(address); at >= 0 && at < text.length; at = text.indexOf(address, at + 1))
+    if (isWholeAddress(text, address, at)) return at;
+  return -1;
+}
+
+/** Replaces each whole occurrence of an address. @param by gets its index, and returns the replacement */
+export const replaceAddress = (text: string, address: string, by: (at: number) => string): string =>
+  text.replaceAll(address, (_, at) => (isWholeAddress(text, address, at) ? by(at) : address));
+
+/** Removes an address from a text, so that texts about different machines can be compared. */
+export const withoutAddress = (text: string, address: string): string => replaceAddress(text, address, () => '');
+
+/** An IP address in two parts: its last number, and all before that. */
+const ADDRESS_PARTS = /^((?:\d{1,3}\.){3}|[\da-f:]+:)([\da-f]{1,4})$/;
+
+/** A longer list is hard to read. */
+const MAX_RANGES = 6;
+
+/** Joins neighbouring addresses and keeps the order: `192.168.1.10–39, 192.168.2.4`. */
+export function addressRangeText(addresses: readonly string[]): string {
+  const texts = addressRanges(addresses).map(({ text }) => text);
+  return abbreviateList(texts, MAX_RANGES);
+}
+
+/** Returns each range with the number of its addresses. */
+export function addressRanges(addresses: readonly string[]): { readonly text: string; readonly count: number }[] {
+  const ranges: string[][] = [];
+  for (const address of new Set(addresses)) {
+    const range = ranges.at(-1);
+    if (range !== undefined && isNextAddress(range.at(-1) ?? '', address)) range.push(address);
+    else ranges.push([address]);
+  }
+  return ranges.map(range => {
+    const last = range.length === 1 ? '' : `–${ADDRESS_PARTS.exec(range.at(-1) ?? '')?.[2]}`;
+    return { text: `${range[0]}${last}`, count: range.length };
+  });
+}
+
+/** Returns the ranges as markdown for a table cell, without a line break inside a range. */
+export const addressCell = (addresses: readonly string[]): string =>
+  escapeMarkdown(addressRangeText(addresses)).replaceAll('–', '&#8288;–&#8288;');
+
+function isNextAddress(before: string, after: string): boolean {
+  const [, network, last] = ADDRESS_PARTS.exec(before) ?? [];
+  const [, sameNetwork, next] = ADDRESS_PARTS.exec(after) ?? [];
+  const number = (text = ''): number => Number.parseInt(text, isIpv6(before) ? 16 : 10);
+  return network !== undefined && network === sameNetwork && number(last) + 1 === number(next);
+}

@@ -1,0 +1,84 @@
+import type { Diagnostic } from '#compiler/diagnostics/diagnostic.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/wording.ts';
+import type { FileDifference } from '#compiler/stale/difference.ts';
+import { shortenText, visibleText } from '../safe-text/visible.ts';
+import { codeFence, escapeMarkdown } from './markdown.ts';
+import { newNote } from './note.ts';
+import { noteAsListItem } from './note-markdown.ts';
+import { type Annotation, limitAnnotations } from './workflow-log.ts';
+
+interface CheckOutcome {
+  readonly diagnostics: readonly Diagnostic[];
+  readonly differences: readonly FileDifference[];
+  readonly patch: string;
+}
+
+/** Puts diagnostics at their line, and a stale generated/ at line 1 of cluster.yaml, the file that people edit. */
+export function checkAnnotations({ diagnostics, differences }: CheckOutcome, clusterFile: string): Annotation[] {
+  const lines = diagnostics.map(
+    ({ severity: level, code, message, hint, file, line, endLine, column, endColumn }): Annotation => ({
+      level,
+      title: code,
+      message: shortenText(visibleText(`${message} ${hint}`), 4000),
+      file,
+      startLine: line,
+      endLine,
+      // GitHub ignores columns if the annotation has several lines.
+      ...(line === endLine ? { startColumn: column, endColumn } : {}),
+    }),
+  );
+  if (differences.length === 0) return limitAnnotations(lines);
+  const names = differences.map(({ path }) => shortenText(path, 500));
+  return limitAnnotations([
+    {
+      level: 'error',
+      title: 'E_STALE_GENERATED',
+      message: visibleText(
+        `generated/ does not match this file: ${abbreviateList(names, 5)}. Run \`npm run compile\` and commit it.`,
+      ),
+      file: clusterFile,
+      startLine: 1,
+      endLine: 1,
+    },
+    ...lines,
+  ]);
+}
+
+/** Returns the job summary: the errors, the command that fixes them, and the patch. */
+export function checkSummary(
+  { diagnostics, differences, patch }: CheckOutcome,
+  clusterFile: string,
+  out: string,
+): string {
+  const errors = diagnostics.filter(({ severity }) => severity === 'error');
+  const told = diagnostics.map(({ severity, code, file, line, column, message, hint }) =>
+    noteAsListItem(newNote({ severity, places: [`${file}:${line}:${column}`], code, message, hint })),
+  );
+  if (errors.length > 0) {
+    return [`## ❌ ${escapeMarkdown(clusterFile)} has ${plural(errors.length, 'error')}`, '', ...told, ''].join('\n');
+  }
+  if (differences.length === 0) return [`## ✅ ${escapeMarkdown(out)} is fresh`, '', ...told, ''].join('\n');
+  const paths = differences.map(({ path, kind }) => `- ${escapeMarkdown(`${out}/${path}`)}: ${kind}`);
+  return [
+    `## ❌ ${escapeMarkdown(out)} does not match ${escapeMarkdown(clusterFile)}`,
+    '',
+    'Run this command and commit the result, or apply the patch from the artifact of this run.',
+    '',
+    ...codeFence(['npm run compile']),
+    '',
+    ...told,
+    ...paths.slice(0, MAX_PATHS),
+    ...(paths.length > MAX_PATHS ? [`- … and ${paths.length - MAX_PATHS} more`] : []),
+    '',
+    '<details><summary>The patch</summary>',
+    '',
+    ...codeFence(patch.slice(0, MAX_PATCH_LENGTH).split('\n')),
+    ...(patch.length > MAX_PATCH_LENGTH ? ['', 'Cut here; the artifact has the whole patch.'] : []),
+    '',
+    '</details>',
+    '',
+  ].join('\n');
+}
+
+const MAX_PATHS = 50;
+const MAX_PATCH_LENGTH = 200_000;

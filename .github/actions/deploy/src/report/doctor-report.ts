@@ -1,0 +1,173 @@
+import { plural } from '#compiler/diagnostics/wording.ts';
+import {
+  type CheckLevel,
+  type ConditionResult,
+  type MachineChange,
+  shellCommandOfChanges,
+} from '../conditions/condition.ts';
+import type { MachineCheck } from '../diagnose/machine-checks.ts';
+import { groupBy } from '../group-by.ts';
+import { visibleText } from '../safe-text/visible.ts';
+import { addressRangeText, replaceAddress } from './addresses.ts';
+import { type Note, newNote, noticeNote } from './note.ts';
+import { fitNotes, noteOnScreen } from './note-screen.ts';
+import { type ColourMode, styledText, wrapText } from './terminal-text.ts';
+
+/** The `host` of checks that are about no machine: this checkout, and the repository at GitHub. */
+export const [HERE, GITHUB] = ['here', 'GitHub'] as const;
+
+/** The result of a check, with the changes that `doctor --fix` would make if it has a safe fix. */
+export interface DoctorCheck extends MachineCheck {
+  readonly changes?: readonly MachineChange[];
+}
+
+const LEVEL_LABELS: Record<CheckLevel, string> = {
+  ok: 'ok     ',
+  warn: 'warning',
+  fail: 'FAIL   ',
+  unknown: '?      ',
+};
+
+const checkLine = (level: CheckLevel, hosts: readonly string[], what: string): string =>
+  visibleText(`${LEVEL_LABELS[level]} ${hosts.join(', ')}  ${what}`);
+
+/** Counts the passed checks of each machine. A list of them would hide the failed ones. */
+export function passedCheckLines(all: readonly MachineCheck[]): string[] {
+  const hosts = new Map<string, number>();
+  for (const { host, level } of all) hosts.set(host, (hosts.get(host) ?? 0) + Number(level === 'ok'));
+  const counts = [...new Set(hosts.values())].filter(count => count > 0);
+  return counts.map(count => {
+    const alike = [...hosts].flatMap(([host, well]) => (well === count ? [host] : []));
+    return checkLine('ok', alike, `${plural(count, 'check')}${alike.length > 1 ? ' each' : ''}`);
+  });
+}
+
+/** The same result on several machines. */
+interface CheckGroup {
+  readonly first: DoctorCheck;
+  readonly hosts: readonly string[];
+  /** The result as a sentence. It begins with the name of the check if it names no machine. */
+  readonly text: string;
+}
+
+function groupChecks(all: readonly DoctorCheck[]): CheckGroup[] {
+  const same = groupBy(all, one => JSON.stringify([one.check, one.level, seenWithoutAddress(one), one.mend]));
+  return [...same.values()].map(([one, ...more]) => {
+    const seen = more.length === 0 ? one.seen : seenWithoutAddress(one);
+    const text = seenWithoutAddress(one) === one.seen ? `${one.check}: ${seen}` : seen;
+    return { first: one, hosts: [one, ...more].map(({ host }) => host), text };
+  });
+}
+
+/**
+ * Lists all checks of this checkout and of GitHub, and those of machines that did not pass. Machines with the same
+ * result share a line, and one command writes all kernel settings of a machine.
+ */
+export function detailedCheckLines(all: readonly DoctorCheck[]): string[] {
+  const told = all.filter(({ level, host }) => level !== 'ok' || host === HERE || host === GITHUB);
+  const settings = new Map<string, MachineChange[]>();
+  const found = groupChecks(told).flatMap(({ first: one, hosts, text }) => {
+    const head = checkLine(one.level, hosts, text);
+    const { changes = [], mend } = one;
+    if (mend === '') return [head];
+    if (changes.some(({ kind }) => kind !== 'setting') || changes.length === 0)
+      return [head, `          ${visibleText(mend)}`];
+    settings.set(hosts.join(', '), [...(settings.get(hosts.join(', ')) ?? []), ...changes]);
+    return [head];
+  });
+  const blocks = [...settings].flatMap(([hosts, changes]) => [
+    `        ${hosts}  all these settings at once:`,
+    ...shellCommandOfChanges(changes).split('\n').map(visibleText),
+  ]);
+  return [...found, ...blocks];
+}
+
+/** Replaces the address by "the machine", so that one sentence fits several machines. */
+function seenWithoutAddress({ host, seen }: MachineCheck): string {
+  if (host === HERE || host === GITHUB) return seen;
+  return replaceAddress(seen, host, at => {
+    // `[fd00::1]:9030` stays as it is.
+    if (seen[at - 1] === '[') return host;
+    return at === 0 ? 'The machine' : 'the machine';
+  });
+}
+
+/** Counts all checks, and those that failed, warned or had no answer. */
+export function checksSummary(all: readonly MachineCheck[]): string {
+  const count = (level: CheckLevel) => all.filter(one => one.level === level).length;
+  const hosts = new Set(all.filter(({ host }) => host !== HERE && host !== GITHUB).map(({ host }) => host)).size;
+  const looked =
+    hosts === 0 ? 'this checkout; no machine was checked' : `this checkout and ${plural(hosts, 'machine')}`;
+  return `${plural(all.length, 'check')} of ${looked}: ${count('fail')} to fix, ${count('warn')} to consider, ${count('unknown')} not known.`;
+}
+
+/** Lines of the smallest terminal that are left for results. */
+const RESULT_LINES = 16;
+/** A kernel or a package manager may print a long message. */
+const MESSAGE_LINES = 3;
+
+/**
+ * Returns the checks of `doctor` on one screen: what a deploy needs first, and then what would be better.
+ * @param next commands that do the rest
+ */
+export function doctorScreen(all: readonly DoctorCheck[], next: readonly string[], colour: ColourMode): string {
+  const wrong = groupChecks(all.filter(({ level }) => level === 'fail' || level === 'warn'));
+  // `--fix` lists its changes itself.
+  const told = wrong.filter(({ first: one }) => one.level === 'fail' || one.changes === undefined);
+  const notes = told
+    .toSorted((a, b) => Number(b.first.level === 'fail') - Number(a.first.level === 'fail'))
+    .map(result => noteOnScreen(checkNote(result), colour, MESSAGE_LINES));
+  const { lines, omitted } = fitNotes(notes, RESULT_LINES);
+  const needed = wrong.filter(({ first: one }) => one.level === 'fail').length;
+  const answer = needed === 0 ? 'A deploy has all that it needs.' : `A deploy needs ${plural(needed, 'thing')} first.`;
+  const more = `${omitted}--details shows all ${all.length} checks, with commands.`;
+  return [
+    ...wrapText(answer, 0).map(line => styledText(colour, needed === 0 ? 'bold' : 'red', line)),
+    ...(lines.length === 0 ? [] : ['', ...lines]),
+    '',
+    ...next,
+    styledText(colour, 'dim', more),
+  ].join('\n');
+}
+
+/** Only a failed check that `--fix` cannot repair has its command on the screen. */
+const checkNote = ({ first: one, hosts, text }: CheckGroup): Note =>
+  newNote({
+    severity: one.level === 'fail' ? 'error' : 'warning',
+    places: one.host === HERE ? [] : hosts,
+    message: text,
+    command: one.level === 'fail' && one.changes === undefined ? one.mend : '',
+  });
+
+/** A condition that a machine does not meet, and that `doctor --fix` can fix. */
+export interface SafeFixOnHost {
+  readonly host: string;
+  readonly found: ConditionResult & { readonly changes: readonly MachineChange[] };
+}
+
+/** Returns the results that have a safe fix, which harms nothing else on the machine. */
+export const safeFixesOn = (host: string, all: readonly ConditionResult[]): SafeFixOnHost[] =>
+  all.flatMap(found => (found.changes === undefined ? [] : [{ host, found: { ...found, changes: found.changes } }]));
+
+/** Lists the changes that the user is asked to confirm. A change names its machines unless it is for all of them. */
+export function preparationLines(all: readonly SafeFixOnHost[]): string[] {
+  const machines = addressRangeText(hostsToPrepare(all));
+  const lines = new Map<string, string[]>();
+  const settings = new Map<string, string[]>();
+  for (const { host, found } of all) {
+    for (const one of found.changes) if (one.kind === 'setting') appendTo(settings, `${one.name} = ${one.value}`, host);
+    if (found.changes.some(({ kind }) => kind !== 'setting')) appendTo(lines, found.todo, host);
+  }
+  const alike = new Map<string, string[]>();
+  for (const [text, hosts] of settings) appendTo(alike, addressRangeText(hosts), text);
+  const where = (range: string): string => (range === machines ? '' : ` (${range})`);
+  return [
+    ...[...lines].map(([text, hosts]) => `${text}${where(addressRangeText(hosts))}`),
+    ...[...alike].map(([range, texts]) => `Settings of the kernel: ${texts.join(', ')}${where(range)}`),
+  ].flatMap(text => noteOnScreen(noticeNote(text), 'never'));
+}
+
+const appendTo = (to: Map<string, string[]>, key: string, value: string): void =>
+  void to.set(key, [...(to.get(key) ?? []), value]);
+
+export const hostsToPrepare = (all: readonly SafeFixOnHost[]): string[] => [...new Set(all.map(({ host }) => host))];

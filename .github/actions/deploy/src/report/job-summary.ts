@@ -1,0 +1,274 @@
+import { plural } from '#compiler/diagnostics/wording.ts';
+import type { Diagnosis } from '../diagnose/diagnosis.ts';
+import type { Problem } from '../error.ts';
+import { groupBy } from '../group-by.ts';
+import type { Deviation } from '../verify/deviation.ts';
+import { addressCell } from './addresses.ts';
+import { interruptionText } from './interruption-text.ts';
+import {
+  alertBox,
+  codeFence,
+  escapeMarkdown,
+  JOB_SUMMARY_LIMIT,
+  markdownHeader,
+  markdownPage,
+  markdownRow,
+  NO_SECTION,
+  type PageSection,
+  runLink,
+  wholeSection,
+} from './markdown.ts';
+import { healthColumns } from './node-table.ts';
+import { deviationNote, diagnosisNote, mergeNotes, type Note, problemNote } from './note.ts';
+import { noteAsListItem, noteAsParagraphs, postponedBox } from './note-markdown.ts';
+import { phaseTable } from './phases.ts';
+import { rowChangesTable } from './row-changes.ts';
+import type { HostOutcome, RunReport, StepOutcome } from './run-report.ts';
+import {
+  failureTitle,
+  hostCountsText,
+  hostOutcomeText,
+  isFailedOutcome,
+  runVerdict,
+  stepDurationText,
+} from './verdict.ts';
+
+/**
+ * Returns the run as GitHub markdown: the verdict, the reasons, the steps, the hosts, and the FE and BE tables.
+ * @param limit in bytes; longer text is cut between lines, with a note
+ */
+export function jobSummary(report: RunReport, limit = JOB_SUMMARY_LIMIT): string {
+  const bad = isFailedOutcome(report.outcome);
+  const sections = [
+    wholeSection(0, [
+      `## ${headingEmoji(report)} ${escapeMarkdown(bad ? failureTitle(report) : runVerdict(report))}`,
+      '',
+    ]),
+    wholeSection(
+      0,
+      report.why === null
+        ? []
+        : [`By ${escapeMarkdown(report.actor ?? 'somebody')}: ${escapeMarkdown(report.why)}`, ''],
+    ),
+    ...(bad ? failureSections(report) : []),
+    wholeSection(
+      1,
+      report.interruption === undefined ? [] : [escapeMarkdown(interruptionText(report.interruption)), ''],
+    ),
+    postponedBox(2, report.waiting),
+    alertBox('WARNING', 3, report.dangers),
+    ...(bad
+      ? []
+      : [problemsSection(report.problems), diagnosesSection(report.diagnoses), findingsSection(report.findings)]),
+    phaseTable(report.waves, report.steps),
+    ...(bad ? [folded(plural(report.findings.length, 'finding'), findingsSection(report.findings))] : []),
+    rowChangesTable(report.rows),
+    hostsSection(report),
+    stepsSection(report),
+    nodeRowsSection('SHOW FRONTENDS', 7, report.frontends, bad),
+    nodeRowsSection('SHOW BACKENDS', 8, report.backends, bad),
+    nodeRowsSection('SHOW COMPUTE NODES', 8, report.compute_nodes ?? [], bad),
+    nodeRowsSection('For clients', 8, report.proxies ?? [], bad),
+    nodeRowsSection('Monitoring', 8, report.tools ?? [], bad),
+    wholeSection(
+      6,
+      report.advice.flatMap(one => [escapeMarkdown(one), '']),
+    ),
+    wholeSection(1, footer(report)),
+  ];
+  return markdownPage(sections, limit, 'the log of this step has all');
+}
+
+/** Returns the emoji of the heading. A plan gets 📝, as in the comment on a pull request. */
+function headingEmoji({ outcome, waiting, steps }: RunReport): string {
+  if (isFailedOutcome(outcome)) return '❌';
+  if (waiting !== undefined) return '⏸️';
+  return outcome === 'differs' && steps.some(step => step.outcome === 'planned') ? '📝' : '✅';
+}
+
+const folded = (title: string, section: PageSection): PageSection =>
+  section.body.length === 0
+    ? NO_SECTION
+    : {
+        ...section,
+        before: [
+          '<details>',
+          `<summary>${title}</summary>`,
+          '',
+          ...section.before.filter(line => line.startsWith('|')),
+        ],
+        after: ['', '</details>', ''],
+      };
+
+function listSection(rank: number, lines: string, title: string, body: readonly string[]): PageSection {
+  return body.length === 0 ? NO_SECTION : { rank, lines, before: [`### ${title}`, ''], body, after: [''] };
+}
+
+function tableSection(
+  rank: number,
+  lines: string,
+  title: string,
+  names: readonly string[],
+  body: readonly string[],
+): PageSection {
+  if (body.length === 0) return NO_SECTION;
+  return { rank, lines, before: [`### ${title}`, '', ...markdownHeader(names)], body, after: [''] };
+}
+
+const problemsSection = (all: readonly Problem[]): PageSection =>
+  listSection(2, 'problems', 'Problems', all.map(problemNote).map(noteAsListItem));
+
+const findingsSection = (all: readonly Deviation[]): PageSection =>
+  tableSection(
+    4,
+    'findings',
+    'Differences from cluster.yaml',
+    ['Node', 'Kind', 'Expected', 'Found', 'What to do'],
+    all.map(({ node, kind, severity, expected, found, hint }) =>
+      markdownRow([
+        escapeMarkdown(node ?? 'cluster'),
+        severity === 'warning' ? `${kind} (warning)` : kind,
+        ...[expected, found, hint].map(escapeMarkdown),
+      ]),
+    ),
+  );
+
+const diagnosesSection = (all: RunReport['diagnoses']): PageSection =>
+  tableSection(
+    3,
+    'diagnoses',
+    'Most likely causes',
+    ['Node', 'Seen', 'Cause', 'What to do'],
+    all.map(({ node, code, seen, cause, todo }) =>
+      markdownRow([
+        `${escapeMarkdown(node)}<br>\`${code}\``,
+        escapeMarkdown(seen),
+        escapeMarkdown(cause),
+        `**${escapeMarkdown(todo)}**`,
+      ]),
+    ),
+  );
+
+const HOST_EMOJIS: Record<HostOutcome, string> = {
+  applied: '✅',
+  unchanged: '➖',
+  failed: '❌',
+  'not-reached': '⏹️',
+  maintenance: '🔧',
+  planned: '📝',
+};
+
+/** Hosts with the same outcome share a row. */
+function hostsSection({ hosts: all }: RunReport): PageSection {
+  const groups = groupBy(all, ({ outcome, services, why }) => JSON.stringify([outcome, services, why]));
+  const body = [...groups.values()].map(([{ address, outcome, services, why }, ...others]) =>
+    markdownRow([
+      addressCell([address, ...others.map(host => host.address)]),
+      `${HOST_EMOJIS[outcome]} ${hostOutcomeText(outcome)}`,
+      services.map(escapeMarkdown).join(', '),
+      escapeMarkdown(why),
+    ]),
+  );
+  return folded(plural(all.length, 'host'), tableSection(5, 'hosts', '', ['Host', 'Outcome', 'Services', 'Why'], body));
+}
+
+const STEP_LABELS: Record<StepOutcome, string> = {
+  planned: '📝 planned',
+  running: '⏳ running',
+  done: '✅ done',
+  failed: '❌ failed',
+  'not-begun': '⏹️ not begun',
+};
+
+const stepsSection = ({ steps: all }: RunReport): PageSection =>
+  folded(
+    `${plural(all.length, 'step')}, with reasons and times`,
+    tableSection(
+      6,
+      'steps',
+      '',
+      ['#', 'Step', 'Why', 'Outcome', 'Took'],
+      all.map((step, at) =>
+        markdownRow([
+          String(at + 1),
+          escapeMarkdown(step.title),
+          escapeMarkdown(step.reason),
+          STEP_LABELS[step.outcome],
+          stepDurationText(step),
+        ]),
+      ),
+    ),
+  );
+
+function nodeRowsSection(statement: string, rank: number, all: RunReport['frontends'], closed: boolean): PageSection {
+  if (all.length === 0) return NO_SECTION;
+  const names = healthColumns(all);
+  return {
+    rank,
+    lines: `rows of ${statement}`,
+    before: [
+      closed ? '<details>' : '<details open>',
+      `<summary>${statement}</summary>`,
+      '',
+      ...markdownHeader(names.map(escapeMarkdown)),
+    ],
+    body: all.map(one => markdownRow(names.map(name => escapeMarkdown(one[name] ?? '')))),
+    after: ['', '</details>', ''],
+  };
+}
+
+function footer({ mode, version, commit, run, plan_digest, counters }: RunReport): string[] {
+  const facts = [
+    escapeMarkdown(`${mode} of StarRocks ${version}`),
+    commit === null ? null : escapeMarkdown(`commit ${commit}`),
+    run === null ? null : `run ${runLink(run)}`,
+    plan_digest === null ? null : escapeMarkdown(`plan ${plan_digest}`),
+    ...Object.entries(counters).map(([name, count]) => escapeMarkdown(`${count} ${name}`)),
+  ];
+  return [`<sub>${facts.filter(fact => fact !== null).join(' · ')}</sub>`];
+}
+
+/** Problems that are visible at once. The others are folded. */
+const UNFOLDED_PROBLEMS = 3;
+
+/** Returns the first problems with cause, next action and log lines, and then the other problems, folded. */
+function failureSections(report: RunReport): PageSection[] {
+  const all = mergeNotes(failureReasons(report));
+  const first = all.slice(0, UNFOLDED_PROBLEMS);
+  const others = all.slice(UNFOLDED_PROBLEMS);
+  const paragraphs = (note: Note) => noteAsParagraphs(note, causeOf(note, report.diagnoses));
+  return [
+    {
+      rank: 1,
+      lines: 'problems',
+      before: ['> [!CAUTION]'],
+      body: first.map(note => `> ${paragraphs(note).join('\n> \n> ')}`),
+      after: ['', ...first.flatMap(({ detail }) => codeFence(detail)), '', `${hostCountsText(report)}.`, ''],
+    },
+    {
+      rank: 2,
+      lines: 'problems',
+      before:
+        others.length === 0 ? [] : ['<details>', `<summary>${plural(others.length, 'more problem')}</summary>`, ''],
+      body: others.map(note => `- ${paragraphs(note).join(' ')}`),
+      after: others.length === 0 ? [] : ['', '</details>', ''],
+    },
+  ];
+}
+
+/** If there are no problems, the errors that the verification found are the reasons. */
+function failureReasons({ problems, findings }: RunReport): Note[] {
+  if (problems.length > 0) return problems.map(problemNote);
+  return findings
+    .filter(({ severity }) => severity === 'error')
+    .map(finding => ({ ...deviationNote(finding, 'The cluster'), code: 'E_VERIFY' }));
+}
+
+/** A node's diagnosis counts only if the note names its service: the machine's other nodes may fail differently. */
+function causeOf({ places: [place], step, message }: Note, diagnoses: readonly Diagnosis[]): Note | undefined {
+  if (place === undefined) return undefined;
+  const isNamed = (node: string): boolean =>
+    node.startsWith(`${place}/`) && `${step} ${message}`.includes(node.slice(place.length + 1));
+  const diagnosis = diagnoses.find(({ node }) => node === place || isNamed(node));
+  return diagnosis === undefined ? undefined : diagnosisNote(diagnosis);
+}

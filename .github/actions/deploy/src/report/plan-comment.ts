@@ -1,0 +1,270 @@
+import { plural } from '#compiler/diagnostics/wording.ts';
+import type { Problem } from '../error.ts';
+import { groupBy } from '../group-by.ts';
+import type { FileChange } from '../review/file-changes.ts';
+import type { HostRow } from '../review/host-rows.ts';
+import type { Review, ReviewedWave } from '../review/review.ts';
+import type { DeploySettingChange } from '../review/setting-changes.ts';
+import { addressCell, addressRangeText } from './addresses.ts';
+import { ganttDrawing } from './gantt.ts';
+import {
+  alertBox,
+  codeFence,
+  escapeMarkdown,
+  GITHUB_TEXT_LIMIT,
+  hiddenMarker,
+  markdownHeader,
+  markdownPage,
+  markdownRow,
+  NO_SECTION,
+  type PageSection,
+  wholeSection,
+} from './markdown.ts';
+import { mergedProblemNotes, problemNote } from './note.ts';
+import { noteInBox, postponedBox } from './note-markdown.ts';
+import { phaseTable, plannedStep } from './phases.ts';
+import { rowChangesTable } from './row-changes.ts';
+
+export const planCommentMarker = (cluster: string): string => hiddenMarker('plan', cluster);
+
+export interface CommentContext {
+  /** Compared commits, 40 hex digits each; `commit` is '' for one that is not made yet. */
+  readonly commit: string;
+  readonly base: string;
+  /** Warnings that must come first, for example that generated/ is stale. */
+  readonly warnings?: readonly string[];
+}
+
+/**
+ * Renders the plan for a pull request: verdict and dangers first, then the steps, the machines, and the quorum and
+ * replicas that remain.
+ * @param limit in bytes; GitHub counts characters, which are never more
+ */
+export function planComment(review: Review, context: CommentContext, limit = GITHUB_TEXT_LIMIT): string {
+  const warnings = context.warnings ?? [];
+  if (review.nothing && warnings.length === 0) {
+    return [planCommentMarker(review.cluster), `✅ **${headingText(review)}** ${forCommit(context)}`, ''].join('\n');
+  }
+  const sections = [
+    wholeSection(0, [
+      planCommentMarker(review.cluster),
+      `## ${headingEmoji(review)} ${headingText(review)}`,
+      '',
+      comparedCommits(context),
+      '',
+    ]),
+    alertBox('CAUTION', 1, warnings),
+    refusalBox(review.problems),
+    postponedBox(1, review.waiting),
+    alertBox('WARNING', 2, review.dangers),
+    phasesSection(review.waves),
+    machinesSection(review.hosts),
+    settingsSection(review.settings),
+    rowChangesTable(review.rows),
+    drawingSection(
+      clusterDrawing(review.hosts),
+      'Drawing of the cluster',
+      `${review.hosts.length} machines are too many for a drawing.`,
+    ),
+    drawingSection(ganttDrawing(review.timeline), 'Expected time', ''),
+    diffsSection(review.changes),
+    wholeSection(1, [footer(review), '']),
+  ];
+  return markdownPage(
+    sections,
+    limit,
+    limit === GITHUB_TEXT_LIMIT ? 'the job summary has all' : 'the diff of generated/ has all',
+  );
+}
+
+/** Replaces an earlier plan, which is no longer valid, if no new plan can be made. */
+export const failedPlanComment = (cluster: string, problem: Problem, commit: string): string =>
+  [
+    planCommentMarker(cluster),
+    `## ❌ ${escapeMarkdown(cluster)}: planning failed`,
+    '',
+    '> [!CAUTION]',
+    noteInBox(problemNote(problem)),
+    '> The earlier plan in this comment is no longer valid.  ',
+    '',
+    forCommit({ commit }),
+    '',
+  ].join('\n');
+
+/** Warns of a cluster whose file a pull request removes: its machines run on, and no workflow visits them. */
+export const removedClusterComment = (cluster: string, file: string, commit: string): string =>
+  [
+    planCommentMarker(cluster),
+    `## ⚠️ ${escapeMarkdown(cluster)}: leaves this repository`,
+    '',
+    '> [!WARNING]',
+    `> ${escapeMarkdown(file)} is removed. The machines of this cluster run on, but no workflow deploys to them or checks them.  `,
+    '',
+    forCommit({ commit }),
+    '',
+  ].join('\n');
+
+const headingEmoji = ({ problems, waiting, dangers }: Review): string =>
+  problems.length > 0 ? '❌' : waiting.length + dangers.length > 0 ? '⚠️' : '📝';
+
+const headingText = ({ cluster, headline }: Review): string =>
+  `${escapeMarkdown(cluster)}: ${escapeMarkdown(headline)}`;
+
+function refusalBox(all: readonly Problem[]): PageSection {
+  if (all.length === 0) return NO_SECTION;
+  return {
+    rank: 1,
+    lines: 'reasons',
+    before: ['> [!CAUTION]', '> **A deploy would refuse this.**  '],
+    body: mergedProblemNotes(all).map(noteInBox),
+    after: [''],
+  };
+}
+
+const CHANGE_LABELS: Record<HostRow['change'], string> = {
+  new: '🟢&nbsp;new',
+  changed: '🟡&nbsp;changes',
+  unchanged: '',
+  gone: '🔴&nbsp;leaves',
+  maintenance: '🔧&nbsp;in maintenance, not touched',
+};
+
+/** Equal machines share a row, and unchanged ones are only counted. */
+function machinesSection(all: readonly HostRow[]): PageSection {
+  const touched = all.filter(host => host.change !== 'unchanged');
+  const rest = all.length - touched.length;
+  if (touched.length === 0) return NO_SECTION;
+  const come = touched.some(host => host.change === 'new');
+  // The steps above already show everything about machines that only change.
+  const closed = touched.every(host => host.change === 'changed');
+  const alike = groupBy(touched, host => JSON.stringify({ ...host, address: '' }));
+  const unchanged = rest > 0 ? [`${plural(rest, 'machine')} unchanged.`, ''] : [];
+  return {
+    rank: 3,
+    lines: 'machines',
+    before: [
+      ...(closed
+        ? ['<details>', `<summary>${plural(touched.length, 'machine changes', 'machines change')}</summary>`]
+        : ['### Machines']),
+      '',
+      ...markdownHeader(['Machine', '', 'Role', ...(come ? ['Ports'] : []), 'What happens']),
+    ],
+    body: [...alike.values()].map(([host, ...others]) =>
+      markdownRow([
+        addressCell([host, ...others].map(({ address }) => address)),
+        CHANGE_LABELS[host.change],
+        escapeMarkdown(host.role),
+        ...(come ? [escapeMarkdown(host.ports)] : []),
+        host.what.map(escapeMarkdown).join('<br>'),
+      ]),
+    ),
+    after: ['', ...unchanged, ...(closed ? ['</details>', ''] : [])],
+  };
+}
+
+/** Lists changes to settings of the deploy itself, which appear in no diff of a machine's files. */
+const settingsSection = (all: readonly DeploySettingChange[]): PageSection =>
+  all.length === 0
+    ? NO_SECTION
+    : {
+        rank: 3,
+        lines: 'settings',
+        before: ['### Settings of the deploy', '', ...markdownHeader(['Setting', 'Machines', 'Before', 'After'])],
+        body: all.map(({ name, hosts, before, after }) =>
+          markdownRow([
+            `\`${name}\``,
+            hosts.length === 0 ? 'all' : escapedAddresses(hosts),
+            escapeMarkdown(before),
+            escapeMarkdown(after),
+          ]),
+        ),
+        after: [''],
+      };
+
+const phasesSection = (all: readonly ReviewedWave[]): PageSection =>
+  phaseTable(all.map(wave => ({ ...wave, steps: wave.steps.map(plannedStep) })));
+
+function drawingSection(lines: readonly string[] | null, summary: string, otherwise: string): PageSection {
+  if (lines === null && otherwise === '') return NO_SECTION;
+  const before =
+    lines === null
+      ? [otherwise, '']
+      : [`<details><summary>${summary}</summary>`, '', '```mermaid', ...lines, '```', '', '</details>', ''];
+  // One line, so that the page keeps the whole drawing or nothing: Mermaid cannot render half of it.
+  return { rank: 6, lines: 'drawing', before: [], body: [before.join('\n')], after: [] };
+}
+
+const escapedAddresses = (hosts: readonly string[]): string => escapeMarkdown(addressRangeText(hosts));
+
+/** Short diffs come first, so that a long one does not take all the space. */
+const diffsSection = (all: readonly FileChange[]): PageSection => ({
+  rank: 7,
+  lines: 'diffs',
+  before: [],
+  body: all.map(foldedDiff).toSorted((a, b) => a.length - b.length),
+  after: [],
+});
+
+function foldedDiff({ path, hosts, diff }: FileChange): string {
+  const where = hosts.length === 0 ? '' : ` on ${escapedAddresses(hosts)}`;
+  return [
+    `<details><summary><code>${escapeMarkdown(path)}</code>${where}</summary>`,
+    ...codeFence(diff.replace(/\n$/, '').split('\n'), 'diff'),
+    '',
+    '</details>',
+    '',
+  ].join('\n');
+}
+
+const forCommit = ({ commit }: Pick<CommentContext, 'commit'>): string =>
+  `<sub>For commit ${escapeMarkdown(commit.slice(0, 12))}.</sub>`;
+
+/** A newer commit may have another plan, so the comment names its commits at the top. */
+const comparedCommits = ({ commit, base }: CommentContext): string =>
+  `<sub>${commit === '' ? 'Compared' : `For commit ${escapeMarkdown(commit.slice(0, 12))}, compared`} with ${escapeMarkdown(base.slice(0, 12) || 'nothing')}.</sub>`;
+
+const footer = ({ digest }: Review): string =>
+  `<sub>Assumes that the machines match the base; the deploy makes a new plan from their real state. Plan digest ${escapeMarkdown(digest.slice(0, 16))}.</sub>`;
+
+/** A larger drawing is unreadable. */
+const MAX_DRAWN_MACHINES = 50;
+
+/** Quotes, brackets and `%%` have a meaning in Mermaid, so no label may contain them. */
+const mermaidLabel = (text: string): string => text.replace(/[^A-Za-z0-9 .,:-]/g, '').slice(0, 60);
+
+const MERMAID_CLASSES: Partial<Record<HostRow['change'], string>> = {
+  new: 'fresh',
+  changed: 'changing',
+  gone: 'gone',
+  maintenance: 'resting',
+};
+
+/** Returns the cluster as a drawing that marks new and changing machines; null if it is too large. */
+function clusterDrawing(hosts: readonly HostRow[]): string[] | null {
+  if (hosts.length > MAX_DRAWN_MACHINES) return null;
+  return [
+    'flowchart LR',
+    ...hosts.map((host, at) => {
+      const kind = MERMAID_CLASSES[host.change];
+      const mark = kind === undefined ? '' : `:::${kind}`;
+      const word = host.change === 'unchanged' ? '' : `<br/>${host.change}`;
+      return `  h${at}["${mermaidLabel(host.address)}<br/>${mermaidLabel(host.role)}${word}"]${mark}`;
+    }),
+    ...rowLinks(hosts.length),
+    '  classDef fresh stroke:#1a7f37,stroke-width:3px',
+    '  classDef changing stroke:#bf8700,stroke-width:3px',
+    '  classDef gone stroke:#cf222e,stroke-width:3px,stroke-dasharray:5 5',
+    '  classDef resting stroke-dasharray:2 2',
+  ];
+}
+
+/** Machines per row. Without invisible links between them, Mermaid puts all machines into one column. */
+const MACHINES_PER_ROW = 4;
+
+function rowLinks(count: number): string[] {
+  const starts = Array.from({ length: Math.ceil(count / MACHINES_PER_ROW) }, (_, at) => at * MACHINES_PER_ROW);
+  return starts
+    .map(start => Array.from({ length: Math.min(MACHINES_PER_ROW, count - start) }, (_, at) => `h${start + at}`))
+    .filter(row => row.length > 1)
+    .map(row => `  ${row.join(' ~~~ ')}`);
+}

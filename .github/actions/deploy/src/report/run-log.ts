@@ -1,0 +1,103 @@
+import { visibleText } from '../safe-text/visible.ts';
+import { timelineLines } from './gantt.ts';
+import { interruptionText } from './interruption-text.ts';
+import { machineTable } from './machine-table.ts';
+import { nodeTable, type TableRoom, UNLIMITED_ROOM } from './node-table.ts';
+import { deviationNote, diagnosisNote, type Note, postponedNotes, problemNote, warningNote } from './note.ts';
+import { noteInLog } from './note-log.ts';
+import { clientEffectSentences, impactClauses } from './phases.ts';
+import { unchangedRowsText } from './row-changes.ts';
+import type { HostOutcome, RunReport, StepOutcome } from './run-report.ts';
+import { type ColourMode, mysqlTable, padToWidth, styledText, type TextStyle, textWidth } from './terminal-text.ts';
+import { hostOutcomeText, isFailedOutcome, runVerdict, stepDurationText } from './verdict.ts';
+
+const HOST_STYLES: Record<HostOutcome, TextStyle> = {
+  applied: 'green',
+  unchanged: 'dim',
+  failed: 'red',
+  'not-reached': 'yellow',
+  maintenance: 'yellow',
+  planned: 'cyan',
+};
+
+const STEP_STYLES: Record<StepOutcome, TextStyle> = {
+  planned: 'cyan',
+  running: 'cyan',
+  done: 'green',
+  failed: 'red',
+  'not-begun': 'yellow',
+};
+
+/** Returns the run as plain text for a terminal or a log. Each line about a host starts with its address. */
+export function runLog(report: RunReport, colour: ColourMode, room: TableRoom = UNLIMITED_ROOM): string {
+  const paint = (style: TextStyle, text: string) => styledText(colour, style, text);
+  const logged = (notes: readonly Note[]) => notes.map(note => noteInLog(note, colour));
+  const blocks = [
+    report.steps.map(step => {
+      const time = stepDurationText(step);
+      const outcome = paint(STEP_STYLES[step.outcome], padToWidth(step.outcome.replace('-', ' '), 9));
+      return `${outcome} ${visibleText(step.title)}${time === '' ? '' : ` (${time})`}: ${visibleText(step.reason)}`;
+    }),
+    timelineLines(report.timeline),
+    report.timeline.length > 0 ? impactLines(report) : [],
+    report.timeline.length > 0 ? clientLines(report) : [],
+    report.timeline.length > 0 ? rowLines(report) : [],
+    logged(report.dangers.map(warningNote)),
+    hostLines(report, paint),
+    report.machines === undefined || report.machines.length === 0 ? [] : machineTable(report.machines, paint),
+    [
+      nodeTable('frontends', report.frontends, room),
+      nodeTable('backends', report.backends, room),
+      nodeTable('compute_nodes', report.compute_nodes ?? [], room),
+      mysqlTable(report.proxies ?? []),
+      mysqlTable(report.tools ?? []),
+    ].filter(table => table !== ''),
+    logged(report.findings.map(finding => deviationNote(finding, report.cluster))),
+    logged(report.diagnoses.map(diagnosisNote)),
+    logged(postponedNotes(report.waiting)),
+    logged(report.problems.map(problemNote)),
+    report.advice.map(one => paint('dim', visibleText(one))),
+    [
+      ...(report.interruption === undefined ? [] : [visibleText(interruptionText(report.interruption))]),
+      paint(isFailedOutcome(report.outcome) ? 'red' : 'green', visibleText(runVerdict(report))),
+    ],
+  ];
+  return `${blocks
+    .filter(block => block.length > 0)
+    .map(block => block.join('\n'))
+    .join('\n\n')}\n`;
+}
+
+const impactLines = ({ waves }: RunReport): string[] => {
+  const lines = waves.flatMap(({ title, impact }) => {
+    const told = impactClauses(impact);
+    return told.length === 0 ? [] : [`${title}: ${told.join('; ')}`];
+  });
+  const shown = lines.slice(0, MAX_WAVES).map(visibleText);
+  if (lines.length === 0) return [];
+  const more = lines.length > MAX_WAVES ? [`and ${lines.length - MAX_WAVES} waves more like these`] : [];
+  return ['Down during each step, and what is left:', ...shown, ...more];
+};
+
+const MAX_WAVES = 12;
+
+function clientLines({ waves }: RunReport): string[] {
+  const noticed = clientEffectSentences(waves).map(visibleText);
+  return noticed.length === 0 ? [] : ['Clients notice this:', ...noticed];
+}
+
+/** The verification compares the cluster with these rows after the deploy. */
+function rowLines({ rows }: RunReport): string[] {
+  if (rows === null) return [];
+  const changes = rows.changes.map(({ row, before, after }) => `${row}: ${before ?? 'no row'} → ${after ?? 'no row'}`);
+  return ['Rows of the cluster, before and after:', ...changes.map(visibleText), unchangedRowsText(rows)];
+}
+
+function hostLines({ hosts }: RunReport, paint: (style: TextStyle, text: string) => string): string[] {
+  const longest = Math.max(0, ...hosts.map(host => textWidth(visibleText(host.address))));
+  return hosts.map(({ address, outcome, services, why }) => {
+    const word = paint(HOST_STYLES[outcome], padToWidth(hostOutcomeText(outcome), 14));
+    const rest = [services.join(', '), why].filter(part => part !== '').map(visibleText);
+    return `${padToWidth(visibleText(address), longest)}  ${word} ${rest.join(': ')}`.trimEnd();
+  });
+}

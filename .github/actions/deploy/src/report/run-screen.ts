@@ -1,0 +1,196 @@
+import { downgradeWarning } from '#compiler/releases/upgrade-path.ts';
+import { causeText, type Diagnosis } from '../diagnose/diagnosis.ts';
+import { withoutLogPrefix, withoutNumbers } from '../diagnose/logs.ts';
+import type { WaveImpact } from '../plan/impact.ts';
+import type { Review } from '../review/review.ts';
+import { VERBS } from '../verbs.ts';
+import { roughDuration } from '../verify/time-span.ts';
+import { addressRangeText } from './addresses.ts';
+import { interruptionText } from './interruption-text.ts';
+import { type MachineState, machineTable } from './machine-table.ts';
+import {
+  deviationNote,
+  diagnosisNote,
+  mergedProblemNotes,
+  mergeNotes,
+  type Note,
+  noticeNote,
+  postponedNotes,
+  warningNote,
+  withoutRepeatedPlace,
+} from './note.ts';
+import { fitNotes, noteOnScreen } from './note-screen.ts';
+import { clientEffectSentences, plannedStep, planPhases } from './phases.ts';
+import type { RunReport, WaveReport } from './run-report.ts';
+import {
+  type ColourMode,
+  firstLines,
+  styledText,
+  type TextStyle,
+  wrapBehindPrefix,
+  wrapText,
+} from './terminal-text.ts';
+import { isFailedOutcome, runVerdict } from './verdict.ts';
+
+/** Lines of the smallest terminal, without those that a question and the next prompt take. */
+const SCREEN_LINES = 21;
+const MAX_PHASES = 6;
+
+interface ScreenContent {
+  readonly answer: string;
+  /** [] once a step has run. */
+  readonly waves: readonly WaveReport[];
+  readonly machines: readonly MachineState[];
+  /** The most important first: the last ones may not fit. */
+  readonly notes: readonly Note[];
+  /** The last line, which says where to find what the screen leaves out. */
+  readonly more: string;
+}
+
+/** Returns a run on one screen of 80 × 24: the answer, what a person has to know, and where to read more. */
+export function runScreen(report: RunReport, colour: ColourMode): string {
+  const { waves, steps, machines = [] } = report;
+  const hasRun = steps.some(({ started }) => started !== null);
+  const plan = hasRun || machines.length > 0 ? [] : waves;
+  return renderScreen(
+    {
+      answer: runVerdict(report),
+      waves: plan,
+      machines,
+      notes: runNotes(report, plan),
+      more: '--details shows every step, machine and row.',
+    },
+    isFailedOutcome(report.outcome) ? 'red' : 'bold',
+    colour,
+  );
+}
+
+/** Returns the review of a change on one screen. A review asks no machine. */
+export function reviewScreen({ cluster, headline, ...review }: Review, colour: ColourMode): string {
+  const waves = review.waves.map(wave => ({ ...wave, steps: wave.steps.map(plannedStep) }));
+  const notes = [
+    ...mergedProblemNotes(review.problems),
+    ...postponedNotes(review.waiting),
+    ...review.dangers.map(warningNote),
+    ...effectNotes(waves),
+  ];
+  const page = { answer: `${cluster}: ${headline}.`, waves, machines: [], notes, more: '' };
+  return renderScreen(page, review.problems.length > 0 ? 'red' : 'bold', colour);
+}
+
+const effectNotes = (waves: readonly WaveReport[]): Note[] => {
+  const failures = [...new Set(waves.flatMap(({ impact }) => impact?.next_failure ?? []))];
+  // The sentence of one wave may be a part of another wave's sentence. Only the longer one stays.
+  const isPart = (text: string) => (other: string) =>
+    other !== text && other.toLowerCase().includes(text.toLowerCase().replace(/\.$/, ''));
+  return [...failures.filter(text => !failures.some(isPart(text))), ...clientEffectSentences(waves)].map(warningNote);
+};
+
+/** The first cause of each node is the most likely one. */
+const mostLikelyCauses = (all: RunReport['diagnoses']): RunReport['diagnoses'] =>
+  all.filter(({ node }, at) => all.findIndex(other => other.node === node) === at);
+
+/** The screen names only the machine, and no code. For a whole machine, the message itself says what was seen. */
+function briefCause(diagnosis: Diagnosis): Note {
+  const [host = diagnosis.node, service] = diagnosis.node.split('/');
+  const note = { ...diagnosisNote(diagnosis), places: [host], code: null };
+  return service === undefined
+    ? { ...note, message: causeText(diagnosis), detail: [] }
+    : { ...note, detail: note.detail.map(withoutLogPrefix) };
+}
+
+const UNCOMMITTED = 'This change is in no commit: the next deploy from main takes it back.';
+
+function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
+  const { diagnoses, findings, headline, waiting = [], machines } = report;
+  // Nodes share a note only if the same was seen of them.
+  const causes = mergeNotes(mostLikelyCauses(diagnoses).map(briefCause), ({ detail }) => withoutNumbers(detail.join()));
+  const diagnosed = new Set(causes.flatMap(({ places }) => places));
+  const isDiagnosed = (host: string | null): boolean => host !== null && diagnosed.has(host);
+  // A lost majority, or the stop of all FEs, already explains why no FE leads.
+  const isStopped =
+    diagnoses.some(({ code }) => code === 'D_STOPPED') &&
+    machines?.every(({ fe }) => fe === null || fe === 'down') === true;
+  const isLeaderExplained = isStopped || diagnoses.some(({ code }) => code === 'D_QUORUM_LOST');
+  const deviations = findings
+    .filter(({ node, kind }) => !isDiagnosed(node?.split('/')[0] ?? null) && !(isLeaderExplained && kind === 'unknown'))
+    .map(finding => deviationNote(finding, 'The cluster'));
+  return [
+    ...(report.uncommitted === true && plan.length > 0 ? [warningNote(UNCOMMITTED)] : []),
+    ...causes.map(withoutRepeatedPlace),
+    // Only a problem has the log of a failed step.
+    ...mergedProblemNotes(report.problems.filter(({ host, detail = [] }) => !isDiagnosed(host) || detail.length > 0)),
+    ...deviations.filter(({ severity }) => severity === 'error'),
+    ...(machines !== undefined && headline !== undefined ? [warningNote(`A deploy ${headline}.`)] : []),
+    ...postponedNotes(waiting.filter(({ host }) => !isDiagnosed(host))),
+    ...report.dangers.map(warningNote),
+    // The question before a stop of the whole cluster names its effects.
+    ...(stopsWholeCluster(report) ? [] : effectNotes(plan)),
+    ...deviations.filter(({ severity }) => severity === 'warning'),
+    ...(report.interruption === undefined ? [] : [noticeNote(interruptionText(report.interruption))]),
+    ...report.advice.map(noticeNote),
+  ];
+}
+
+function renderScreen(
+  { answer, waves, machines, notes, more }: ScreenContent,
+  style: TextStyle,
+  colour: ColourMode,
+): string {
+  const paint = (one: TextStyle, text: string) => styledText(colour, one, text);
+  // Each part is cut, so that it cannot push the next ones off the screen.
+  const fixed = [
+    firstLines(4, wrapText(`${answer}${durationSentence(waves)}`, 0)).map(line => paint(style, line)),
+    firstLines(MAX_PHASES + 2, phaseLines(waves)),
+    machines.length === 0 ? [] : firstLines(12, machineTable(machines, paint)),
+  ].filter(lines => lines.length > 0);
+  const room = SCREEN_LINES - fixed.flat().length - fixed.length - 2;
+  const shown = fitNotes(
+    notes.map(note => noteOnScreen(note, colour)),
+    room,
+  );
+  const footer = `${shown.omitted}${more}`;
+  return `${[...fixed, shown.lines, footer === '' ? [] : [paint('dim', footer)]]
+    .filter(lines => lines.length > 0)
+    .map(lines => lines.join('\n'))
+    .join('\n\n')}\n`;
+}
+
+function phaseLines(waves: readonly WaveReport[]): string[] {
+  const all = planPhases(waves);
+  const lines = all.slice(0, MAX_PHASES).flatMap(({ title: what, hosts }, at) => {
+    const where = hosts.length < 2 ? '' : `: ${addressRangeText(hosts)}`;
+    return wrapBehindPrefix(`  ${at + 1}. `, `${what}${where}`);
+  });
+  return all.length > MAX_PHASES ? [...lines, `  … and ${all.length - MAX_PHASES} more`] : lines;
+}
+
+/** Uploads and pulls are not included: nobody can predict their time. */
+function durationSentence(waves: readonly WaveReport[]): string {
+  const all = planPhases(waves);
+  if (all.length === 0) return '';
+  const seconds = all.map(phase => phase.seconds);
+  // A step without an estimate makes the sum unknown.
+  if (seconds.includes(null)) return '';
+  const sum = seconds.reduce<number>((all, one) => all + (one ?? 0), 0);
+  return ` Takes about ${roughDuration(Math.ceil(sum / 10) * 10)}.`;
+}
+
+/** Returns the question before a run changes anything, which names its danger. */
+export function confirmationQuestion(report: RunReport): string {
+  const { mode, cluster, version, from_version: from } = report;
+  const question = report.question ?? VERBS[mode].question ?? 'Go on?';
+  if (stopsWholeCluster(report))
+    return `This switches the WHOLE cluster ${cluster} off: no query and no load until \`npm run repair -- start\`. Go on?`;
+  if (from !== undefined && downgradeWarning(from, version) !== null)
+    return `${from} cannot read the metadata afterwards. Upgrade with no way back?`;
+  const isOut = report.waves.some(({ impact }) => impact !== null && isOutage(impact));
+  return isOut ? `Clients cannot use the cluster meanwhile. ${question}` : question;
+}
+
+/** Whether a `stop` leaves no node running. */
+const stopsWholeCluster = ({ mode, waves }: Pick<RunReport, 'mode' | 'waves'>): boolean =>
+  VERBS[mode].intent === 'stop' && waves.some(({ impact }) => impact !== null && isOutage(impact));
+
+const isOutage = ({ quorum, replicas }: WaveImpact): boolean =>
+  (quorum !== null && quorum.up < quorum.needed) || (replicas !== null && replicas.away > 0 && replicas.left === 0);

@@ -1,0 +1,159 @@
+import { visibleJson, visibleLine, visibleText } from '../safe-text/visible.ts';
+import { nodeTable } from './node-table.ts';
+import { tableBorder, tableLine, tableWidth, textWidth, truncateToWidth } from './terminal-text.ts';
+
+/** The values of a row as text; null for NULL. */
+type Row = readonly (string | null)[];
+
+/** A column that is too wide keeps at least this many characters. */
+const MIN_COLUMN_WIDTH = 16;
+
+/** A result that is printed in parts. */
+export interface ResultTable {
+  readonly head: string;
+  readonly rows: (rows: readonly Row[]) => string;
+  readonly foot: string;
+}
+
+const cellText = (value: string | null): string => visibleText(value ?? 'NULL');
+
+/**
+ * Chooses the layout of a result: a table, one line for each column, or plain text.
+ * @param first the first rows, which decide how wide the columns are
+ * @param isAll whether these are all rows
+ * @param room width of the terminal in characters
+ */
+export function resultTable(
+  names: readonly string[],
+  first: readonly Row[],
+  { isAll, room }: { readonly isAll: boolean; readonly room: number },
+): ResultTable {
+  const natural = widthsOf(names, first);
+  const isNarrow = totalWidth(natural) <= room && !first.some(row => row.some(value => value?.includes('\n')));
+  if (!isNarrow && isAll && first.length === 1) return verticalTable(names);
+  if (!isNarrow && names.length === 1) return plainTable(names);
+  return (isAll ? nodesTable(names, first, room) : null) ?? framedTable(names, natural, room);
+}
+
+function framedTable(names: readonly string[], natural: readonly number[], room: number): ResultTable {
+  const widths = fitWidths(natural, room);
+  const hidden = names.length - widths.length;
+  const isCut = widths.some((columns, at) => columns < (natural[at] ?? 0));
+  const line = (cells: Row) =>
+    `${tableLine(
+      widths.map((columns, at) => truncateToWidth(cellText(cells[at] ?? null), columns)),
+      widths,
+    )}\n`;
+  const more = [
+    ...(hidden > 0 ? [`${hidden} more column${hidden === 1 ? '' : 's'}`] : []),
+    ...(isCut ? ['texts that end with …'] : []),
+  ];
+  const rule = `${tableBorder(widths)}\n`;
+  return {
+    head: `${rule}${line(names)}${rule}`,
+    rows: rows => rows.map(line).join(''),
+    foot: `${rule}${more.length === 0 ? '' : `\\G instead of ; shows ${more.join(' and ')}.\n`}`,
+  };
+}
+
+/** Each column gets a line, and texts keep their own lines, as the mysql client shows a row after \G. */
+export function verticalTable(names: readonly string[]): ResultTable {
+  const labels = names.map(visibleText);
+  const columns = Math.max(...labels.map(textWidth));
+  let number = 0;
+  const text = (value: string | null) =>
+    (value ?? 'NULL')
+      .split('\n')
+      .map(visibleLine)
+      .join(`\n${' '.repeat(columns + 2)}`);
+  const one = (row: Row): string => {
+    number += 1;
+    const lines = labels.map(
+      (name, at) => `${' '.repeat(columns - textWidth(name))}${name}: ${text(row[at] ?? null)}\n`,
+    );
+    return `*** row ${number} ***\n${lines.join('')}`;
+  };
+  return { head: '', rows: rows => rows.map(one).join(''), foot: '' };
+}
+
+/** A single wide column, such as the result of EXPLAIN, is easier to read without a frame. */
+const plainTable = (names: readonly string[]): ResultTable => ({
+  head: `${names.map(visibleText).join('')}\n`,
+  rows: rows => rows.map(([value]) => `${(value ?? 'NULL').split('\n').map(visibleLine).join('\n')}\n`).join(''),
+  foot: '',
+});
+
+const totalWidth = (widths: readonly number[]): number => widths.reduce((sum, columns) => sum + columns + 3, 1);
+
+const widthsOf = (names: readonly string[], rows: readonly Row[]): number[] =>
+  names.map((name, at) =>
+    rows.reduce((most, row) => Math.max(most, textWidth(cellText(row[at] ?? null))), textWidth(visibleText(name))),
+  );
+
+/** Narrows the widest columns first, and leaves out the last ones if that is not enough. */
+function fitWidths(natural: readonly number[], room: number): number[] {
+  if (totalWidth(natural) <= room) return [...natural];
+  const within = (limit: number) => natural.map(columns => Math.min(columns, limit));
+  let [low, high] = [MIN_COLUMN_WIDTH, Math.max(MIN_COLUMN_WIDTH, ...natural)];
+  while (low < high) {
+    const middle = Math.ceil((low + high) / 2);
+    if (totalWidth(within(middle)) <= room) low = middle;
+    else high = middle - 1;
+  }
+  const widths = within(low);
+  while (widths.length > 1 && totalWidth(widths) > room) widths.pop();
+  return widths;
+}
+
+/** SHOW FRONTENDS and the like are wider than any terminal, and their last columns matter most. */
+const NODE_TABLE_BY_COLUMN = {
+  EditLogPort: 'frontends',
+  BackendId: 'backends',
+  ComputeNodeId: 'compute_nodes',
+} as const;
+
+function nodesTable(names: readonly string[], rows: readonly Row[], room: number): ResultTable | null {
+  const [, kind] =
+    Object.entries(NODE_TABLE_BY_COLUMN).find(([name]) => names.includes(name) && names.includes('Alive')) ?? [];
+  const records = rows.map(row => Object.fromEntries(names.map((name, at) => [name, row[at] ?? 'NULL'])));
+  if (kind === undefined || tableWidth(records) <= room) return null;
+  const table = nodeTable(kind, records, { columns: room, wide: false });
+  return { head: '', rows: () => `${table}\n`, foot: `\\G instead of ; shows all ${names.length} columns.\n` };
+}
+
+/** The escapes that the mysql client uses in tab-separated output. */
+const TAB_ESCAPES = new Map([
+  ['\\', '\\\\'],
+  ['\t', '\\t'],
+  ['\n', '\\n'],
+  ['\r', '\\r'],
+  ['\0', '\\0'],
+]);
+
+/** Returns a row as one line with tabs between its values. Characters that would act on a terminal appear as text. */
+export const tabSeparatedLine = (row: Row): string =>
+  `${row
+    .map(value =>
+      (value ?? 'NULL')
+        .split(/([\\\t\n\r\0])/)
+        .map(part => TAB_ESCAPES.get(part) ?? visibleText(part))
+        .join(''),
+    )
+    .join('\t')}\n`;
+
+/** Numbers repeated column names, which would overwrite each other in JSON. */
+function uniqueNames(names: readonly string[]): string[] {
+  const unique = new Set<string>();
+  for (const name of names) {
+    let free = name;
+    for (let number = 2; unique.has(free); number += 1) free = `${name}_${number}`;
+    unique.add(free);
+  }
+  return [...unique];
+}
+
+/** Returns a function that makes an object of a row, as JSON without characters that would act on a terminal. */
+export function jsonRowFormatter(columns: readonly string[]): (row: Row) => string {
+  const names = uniqueNames(columns);
+  return row => visibleJson(JSON.stringify(Object.fromEntries(names.map((name, at) => [name, row[at] ?? null]))));
+}

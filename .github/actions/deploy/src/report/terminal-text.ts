@@ -1,0 +1,105 @@
+import { styleText } from 'node:util';
+import type { DiagnosticSeverity } from '#compiler/diagnostics/diagnostic.ts';
+import { visibleText } from '../safe-text/visible.ts';
+
+/** Whether to print colours. The caller decides, because it knows the terminal. */
+export type ColourMode = 'always' | 'never';
+
+export type TextStyle = 'green' | 'red' | 'yellow' | 'cyan' | 'dim' | 'bold';
+
+export const SEVERITY_STYLES: Record<DiagnosticSeverity, TextStyle> = {
+  error: 'red',
+  warning: 'yellow',
+  notice: 'dim',
+};
+
+export const styledText = (colour: ColourMode, style: TextStyle, text: string): string =>
+  // Without this option, newer Node checks the process's own stdout, even if the text goes elsewhere.
+  colour === 'always' && text !== '' ? styleText(style, text, { validateStream: false }) : text;
+
+/** East Asian wide characters and most pictures take two columns on a terminal. */
+const WIDE_CHARACTER =
+  /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{1f300}-\u{1faff}\u{20000}-\u{3fffd}]/u;
+
+const COMBINING_MARK = /\p{Mn}|\p{Me}/u;
+
+/** Returns the number of terminal columns that the text takes. */
+export function textWidth(text: string): number {
+  let columns = 0;
+  for (const character of text) columns += COMBINING_MARK.test(character) ? 0 : WIDE_CHARACTER.test(character) ? 2 : 1;
+  return columns;
+}
+
+export const padToWidth = (text: string, columns: number): string =>
+  text + ' '.repeat(Math.max(0, columns - textWidth(text)));
+
+/** Cuts the text to that many terminal columns, with an ellipsis. */
+export function truncateToWidth(text: string, columns: number): string {
+  if (textWidth(text) <= columns) return text;
+  let kept = '';
+  for (const character of text) {
+    if (textWidth(kept + character) > columns - 1) break;
+    kept += character;
+  }
+  return `${kept}…`;
+}
+
+/** Returns the number of terminal columns that `mysqlTable` takes for these rows. */
+export const tableWidth = (rows: readonly Readonly<Record<string, string>>[]): number =>
+  textWidth(mysqlTable(rows).split('\n')[0] ?? '');
+
+/** Draws rows like the mysql client, with columns in the order of the first row that has them; '' for no rows. */
+export function mysqlTable(rows: readonly Readonly<Record<string, string>>[]): string {
+  if (rows.length === 0) return '';
+  const names = [...new Set(rows.flatMap(row => Object.keys(row)))];
+  const lines = [names, ...rows.map(row => names.map(name => row[name] ?? ''))].map(line => line.map(visibleText));
+  const widths = names.map((_, at) => Math.max(...lines.map(line => textWidth(line[at] ?? ''))));
+  const rule = tableBorder(widths);
+  const [head = '', ...body] = lines.map(line => tableLine(line, widths));
+  return [rule, head, rule, ...body, rule].join('\n');
+}
+
+/** Returns the line above, between and below the rows of a table whose columns have these widths. */
+export const tableBorder = (widths: readonly number[]): string =>
+  `+${widths.map(columns => '-'.repeat(columns + 2)).join('+')}+`;
+
+/** Returns one row of a table whose columns have these widths. */
+export const tableLine = (cells: readonly string[], widths: readonly number[]): string =>
+  `|${widths.map((columns, at) => ` ${padToWidth(cells[at] ?? '', columns)} `).join('|')}|`;
+
+/** Width of the page: it looks the same in every terminal, mail and chat. */
+export const PAGE_WIDTH = 80;
+
+/** Wraps a text behind a prefix without colour, such as `  1. `. The following lines are indented as far. */
+export function wrapBehindPrefix(prefix: string, text: string): string[] {
+  const [first = '', ...rest] = wrapText(text, textWidth(prefix));
+  return [`${prefix}${first.trimStart()}`, ...rest];
+}
+
+/** Cuts a text to `count` lines. The last of them is then `…`, indented like the line that it replaces. */
+export function firstLines(count: number, lines: readonly string[]): string[] {
+  if (lines.length <= count) return [...lines];
+  return [...lines.slice(0, count - 1), (lines[count - 1] ?? '').replace(/\S.*|$/, '…')];
+}
+
+/** Breaks a text between words and indents each line; a longer word, such as a table's name, breaks anywhere. */
+export function wrapText(text: string, indent: number): string[] {
+  const room = PAGE_WIDTH - indent;
+  const lines = [''];
+  for (const word of visibleText(text).split(' ')) {
+    const line = lines.at(-1) ?? '';
+    if (textWidth(line) + 1 + textWidth(word) <= room && line !== '') lines.splice(-1, 1, `${line} ${word}`);
+    else if (line === '') lines.splice(-1, 1, ...splitLongWord(word, room));
+    else lines.push(...splitLongWord(word, room));
+  }
+  return lines.map(line => ' '.repeat(indent) + line);
+}
+
+function splitLongWord(word: string, room: number): string[] {
+  const found = [''];
+  for (const character of word) {
+    if (textWidth((found.at(-1) ?? '') + character) > room) found.push('');
+    found.push((found.pop() ?? '') + character);
+  }
+  return found;
+}

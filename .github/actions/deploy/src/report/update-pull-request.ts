@@ -1,0 +1,57 @@
+import type { Review } from '../review/review.ts';
+import { codeFence, escapeMarkdown, GITHUB_TEXT_LIMIT } from './markdown.ts';
+import { planComment } from './plan-comment.ts';
+
+export interface UpdateDetails {
+  readonly from: string;
+  readonly to: string;
+  /** The changelog between the two releases. */
+  readonly notes: string;
+  readonly source: string;
+  readonly checked: string;
+  /** One patch for each workflow that a person has to change. */
+  readonly patches: readonly string[];
+  /** One for each cluster of the repository. */
+  readonly reviews: readonly Review[];
+  readonly base: string;
+}
+
+export const updatePullRequestTitle = (to: string): string => `Update starrocks-ha to ${to}`;
+
+/** Renders the pull request of an update: what is new, what a person has to do, and what a deploy of it would restart. */
+export function updatePullRequestBody({
+  from,
+  to,
+  notes,
+  source,
+  checked,
+  patches,
+  reviews,
+  base,
+}: UpdateDetails): string {
+  const byHand =
+    patches.length === 0
+      ? []
+      : [
+          '### Workflows that you change yourself',
+          '',
+          'GitHub does not let a workflow change workflows. Commit these lines to this branch:',
+          '',
+          ...patches.flatMap(patch => [...codeFence(patch.split('\n'), 'diff'), '']),
+        ];
+  const head = [
+    `This updates the program that deploys this repository from ${from} to ${to}. What a deploy of it does:`,
+    '',
+    ...reviews.map(({ cluster, headline }) => `- ${escapeMarkdown(cluster)}: **${escapeMarkdown(headline)}**`),
+    '',
+    'Its workflow runs wait until somebody approves them, because a workflow has opened this pull request.',
+    '',
+    `<sub>From ${escapeMarkdown(source)}: ${escapeMarkdown(checked)}.</sub>`,
+    '',
+    ...(notes === '' ? [] : [notes.replace(/^## /gm, '### '), '']),
+    ...byHand,
+    '',
+  ].join('\n');
+  const room = Math.floor((GITHUB_TEXT_LIMIT - Buffer.byteLength(head)) / reviews.length);
+  return [head, ...reviews.map(review => planComment(review, { commit: '', base }, room))].join('');
+}

@@ -1,0 +1,65 @@
+import { capitalize } from '#compiler/diagnostics/wording.ts';
+import { shortenText, visibleText } from '../safe-text/visible.ts';
+import { deviationNote, type Note, placesText, postponedNotes, problemNote, warningNote } from './note.ts';
+import type { RunReport } from './run-report.ts';
+
+/**
+ * Makes text safe for a workflow's log. The runner executes `##[…]` anywhere in a line and `::…::` at its start, and
+ * `##[stop-commands]` in an error message would silence every later annotation.
+ */
+export const escapeWorkflowCommands = (text: string): string =>
+  text.replaceAll('##[', '# #[').replace(/^(\s*):(?=:)/gm, '$1: ');
+
+/** The arguments of `error`, `warning` and `notice` in @actions/core. */
+export interface Annotation {
+  readonly level: 'error' | 'warning' | 'notice';
+  readonly title: string;
+  readonly message: string;
+  /** Place in the repository, counted from 1; absent if the annotation is about the whole run. */
+  readonly file?: string;
+  readonly startLine?: number;
+  readonly endLine?: number;
+  readonly startColumn?: number;
+  readonly endColumn?: number;
+}
+
+/** GitHub keeps ten annotations per level and step, and cuts longer messages, both silently. */
+const MAX_PER_LEVEL = 10;
+const MAX_MESSAGE_LENGTH = 4096;
+
+/** Returns problems, findings and dangers as annotations, the worst first, at most as many as GitHub keeps. */
+export function runAnnotations(report: RunReport): Annotation[] {
+  const notes = [
+    ...report.problems.map(problemNote),
+    ...postponedNotes(report.waiting),
+    ...report.findings.map(finding => deviationNote(finding, report.cluster)),
+    ...report.dangers.map(danger => ({ ...warningNote(danger), places: [report.cluster] })),
+  ];
+  return limitAnnotations(notes.map(noteAsAnnotation));
+}
+
+/** Returns at most ten annotations per level, because GitHub keeps no more. The tenth says how many are missing. */
+export const limitAnnotations = (all: readonly Annotation[]): Annotation[] =>
+  (['error', 'warning', 'notice'] as const).flatMap(level => limitOneLevel(all.filter(one => one.level === level)));
+
+function noteAsAnnotation(note: Note): Annotation {
+  const { severity, step, kind, code, message, detail, hint } = note;
+  const title = [code, kind, placesText(note), step].filter(part => part !== null).join(', ');
+  // The message of a deviation is written to follow its kind, which is in the title here.
+  const sentence = kind === null ? message : capitalize(message);
+  return {
+    level: severity,
+    title: shortenText(visibleText(title), 200),
+    message: shortenText(
+      [`${sentence} ${hint}`.trimEnd(), ...detail].map(visibleText).join('\n'),
+      MAX_MESSAGE_LENGTH - 100,
+    ),
+  };
+}
+
+function limitOneLevel(all: readonly Annotation[]): readonly Annotation[] {
+  const last = all[MAX_PER_LEVEL - 1];
+  if (last === undefined || all.length <= MAX_PER_LEVEL) return all;
+  const message = `… and ${all.length - MAX_PER_LEVEL + 1} more; the job summary has them all.`;
+  return [...all.slice(0, MAX_PER_LEVEL - 1), { ...last, title: 'More of the same level', message }];
+}

@@ -1,0 +1,255 @@
+import {
+  allFrontends,
+  type BeNode,
+  blacklistedBackends,
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
+  holdsNoTablets,
+  isComputeNode,
+  isNodeDown,
+  isNodeUp,
+  isSelectedAndReachable,
+  needsNewDefinition,
+  roleDiffers,
+} from '../world/cluster-view.ts';
+import { needsBulkCopy } from '../world/data-moves.ts';
+import { majority, maxBackendsDown, maxComputeNodesDown, type SafetyGate, whyGateFails } from '../world/gates.ts';
+import { withGracefulExit } from '../world/graceful-exit.ts';
+import type { PlannerDecision } from '../world/step.ts';
+import { withBlacklistingFirst } from './blacklist.ts';
+import { awaitDrains, awaitEmptyBackends, drainBackends, removeBackends } from './leave.ts';
+import { nodesHeldByOutage, outageOfRestart, postponeForOutage } from './outage.ts';
+import {
+  firstDecision,
+  type RestartStrategy,
+  type Rule,
+  restartStep,
+  restartUnchanged,
+  waitOrPostpone,
+  waitOrPostponeAll,
+  waveOrNull,
+} from './rule.ts';
+import {
+  isReleaseChangeHeld,
+  needsCanaryBackend,
+  postponeHeldReleaseChange,
+  restartWithNewRelease,
+  versionChange,
+} from './upgrade.ts';
+import { waitsForDrainedMemory } from './without-restart.ts';
+
+/**
+ * Restarts FEs before one leaves if they still need its vote: while another voter is down, or if so few followers
+ * remain that none could stop.
+ */
+export function restartFrontendsBeforeShrinking(v: ClusterView): PlannerDecision | null {
+  const away = allFrontends(v).some(
+    node => node.row !== null && !isSelectedAndReachable(node) && !isNodeUp(node, v.memory),
+  );
+  const staying = v.frontends.filter(node => node.service.role === 'follower').length;
+  const fewer = v.leavingFrontends.some(node => node.row !== null) || v.frontends.some(roleDiffers);
+  if (!fewer || !(away || staying - 1 < majority(staying))) return null;
+  const due = v.frontends.filter(node => needsNewDefinition(node) && !roleDiffers(node));
+  const decision = rollFrontends(v, due, restartWithNewRelease(v));
+  return decision?.kind === 'blocked' ? null : decision;
+}
+
+/** A leaving BE that is down can block all restarts, so it may have to drain before them, not after them. */
+export function drainBackendsBlockingRestarts(v: ClusterView): PlannerDecision | null {
+  if (isReleaseChangeHeld(v)) return null;
+  if (v.leavingBackends.every(node => isNodeUp(node, v.memory))) return null;
+  const roll = restartNextBackends(v, dueBackends(v), restartWithNewRelease(v));
+  // Draining does not help against an outage, which has other reasons.
+  if (roll?.kind !== 'blocked' || roll.problems.every(({ code }) => code !== 'E_GATE')) return null;
+  const decision = removeBackends(v) ?? drainBackends(v) ?? awaitDrains(v);
+  return decision?.kind === 'blocked' ? null : decision;
+}
+
+/** Leaves out a BE whose data must be copied first, unless an outage holds its restart: the copy is useless then. */
+const dueBackends = (v: ClusterView): BeNode[] =>
+  v.backends.filter(
+    node =>
+      needsNewDefinition(node) &&
+      !waitsForDrainedMemory(v, node) &&
+      (!needsBulkCopy(node) || nodesHeldByOutage(v).has(node)),
+  );
+
+/** Restarts BEs before FEs. A downgrade restarts FEs first. */
+export function rollingRestart(v: ClusterView): PlannerDecision | null {
+  if (isReleaseChangeHeld(v)) return postponeHeldReleaseChange(v);
+  const roll = restartWithNewRelease(v);
+  const backends = () => restartNextBackends(v, dueBackends(v), roll);
+  // An FE exits if it starts in another role than that of its metadata.
+  const due = v.frontends.filter(
+    node => needsNewDefinition(node) && !roleDiffers(node) && !waitsForDrainedMemory(v, node),
+  );
+  const frontends = () => rollFrontends(v, due, roll);
+  const change = versionChange(v);
+  if (change === null) return firstDecision([backends, frontends], v);
+  // The order of a release change is fixed, so no node may be skipped.
+  const next = change.direction === 'downgrade' ? (frontends() ?? backends()) : (backends() ?? frontends());
+  return next?.kind === 'blocked' ? { kind: 'blocked', problems: next.problems } : next;
+}
+
+/** Restarts every chosen node once. Only the run's memory shows which are done: their definitions stay the same. */
+export function restartSelectedNodes(v: ClusterView): PlannerDecision | null {
+  const due = (node: ClusterNode) =>
+    isSelectedAndReachable(node) &&
+    node.container !== null &&
+    v.memory.started[node.key] === undefined &&
+    node.row !== null;
+  return (
+    restartNextBackends(v, v.backends.filter(due), restartUnchanged) ??
+    rollFrontends(v, v.frontends.filter(due), restartUnchanged)
+  );
+}
+
+/** Down nodes first, then unhealthy or blacklisted ones; otherwise the health gate makes a node wait for itself. */
+const sicknessRank = (v: ClusterView, node: ClusterNode): number =>
+  isNodeDown(node) ? 2 : isNodeUp(node, v.memory) && blacklistedBackends(v).every(one => one !== node) ? 0 : 1;
+
+/** Restarts BEs, then compute nodes. */
+export function restartNextBackends(
+  v: ClusterView,
+  differ: readonly BeNode[],
+  roll: RestartStrategy,
+): PlannerDecision | null {
+  const free = differ.filter(node => !nodesHeldByOutage(v).has(node));
+  const storing = free.filter(node => !isComputeNode(node));
+  const computes = free.filter(isComputeNode);
+  return firstDecision(
+    [() => rollStoring(v, storing, roll), () => rollComputing(v, computes, roll), postponeForOutage(differ)],
+    v,
+  );
+}
+
+/** Restarts some of the compute nodes together, so that the others go on with queries: down and unhealthy ones first. */
+function rollComputing(v: ClusterView, differ: readonly BeNode[], roll: RestartStrategy): PlannerDecision | null {
+  const width = maxComputeNodesDown(v.backends.filter(isComputeNode).length);
+  const together = differ.toSorted((a, b) => sicknessRank(v, b) - sicknessRank(v, a)).slice(0, width);
+  const gateOf = (nodes: readonly BeNode[]): SafetyGate => ({
+    kind: 'compute-without',
+    nodes: nodes.map(node => node.key),
+  });
+  const [first] = together;
+  if (first === undefined) return null;
+  if (outageOfRestart(v, first) !== null) return restartWithOutage(v, withFirst(first, differ), roll);
+  const nodes = whyGateFails(gateOf(together), v) === null ? together : [first];
+  const gate = gateOf(nodes);
+  const reason = whyGateFails(gate, v);
+  if (reason !== null)
+    return waitOrPostponeBackends(v, withFirst(first, differ), node => whyGateFails(gateOf([node]), v) ?? reason);
+  return waveOrNull(
+    'restart compute nodes',
+    nodes.map(node => withBlacklistingFirst(v, node, restartStep(node, roll, [gate], null))),
+  );
+}
+
+/** Returns the first of the nodes with the highest rank. */
+function highest<N>(nodes: readonly N[], rank: (node: N) => number): N | undefined {
+  let found: { readonly node: N; readonly rank: number } | undefined;
+  for (const node of nodes) {
+    const its = rank(node);
+    if (found === undefined || its > found.rank) found = { node, rank: its };
+  }
+  return found?.node;
+}
+
+/** Restarts as many BEs of one location as the replicas allow: empty ones first, then down and unhealthy ones. */
+function rollStoring(v: ClusterView, differ: readonly BeNode[], roll: RestartStrategy): PlannerDecision | null {
+  const rank = (node: BeNode): number => (holdsNoTablets(node) ? 3 : sicknessRank(v, node));
+  const first = highest(differ, rank);
+  if (first === undefined) return null;
+  const width = needsCanaryBackend(v) ? 1 : Math.max(1, maxBackendsDown(v.desired.default_replication_num));
+  const alike = differ.filter(node => node !== first && node.host.location === first.host.location);
+  const gateOf = (nodes: readonly BeNode[]): SafetyGate => ({
+    kind: 'replicas-without',
+    nodes: nodes.map(node => node.key),
+  });
+  // If other BEs are down already, fewer may restart together.
+  const widths = [first, ...alike].slice(1, width).map((_, less) => [first, ...alike].slice(0, width - less));
+  const together = widths.find(nodes => whyGateFails(gateOf(nodes), v) === null) ?? [first];
+  const gate = gateOf(together);
+  if (outageOfRestart(v, first) !== null) return restartWithOutage(v, withFirst(first, differ), roll);
+  const reason = whyGateFails(gate, v);
+  if (reason === null)
+    return waveOrNull(
+      'restart BEs',
+      together.map(node => withBlacklistingFirst(v, node, restartStep(node, roll, [gate], null))),
+    );
+  return (
+    awaitEmptyBackends(v, unreachableDrainingBackends(v)) ??
+    waitOrPostponeBackends(v, withFirst(first, differ), node => whyGateFails(gateOf([node]), v) ?? reason)
+  );
+}
+
+const withFirst = (first: BeNode, all: readonly BeNode[]): BeNode[] => [first, ...all.filter(node => node !== first)];
+
+/** If the first of these nodes may not restart, none may: the others are healthier, so stopping them costs more. */
+const waitOrPostponeBackends = <N extends ClusterNode>(
+  v: ClusterView,
+  nodes: readonly N[],
+  why: (node: N) => string,
+): PlannerDecision | null => waitOrPostponeAll(v, nodes, why, { limit: v.desired.timeouts.be_ready });
+
+/**
+ * BEs that keep draining because this run cannot reach them to cancel it. Once they are empty, they no longer block a
+ * restart. If the other BEs cannot take their tablets, they never become empty, and waiting is useless.
+ */
+function unreachableDrainingBackends(v: ClusterView): BeNode[] {
+  const draining = v.backends.filter(
+    node => !isSelectedAndReachable(node) && node.row?.system_decommissioned === true && node.row.tablet_num > 0,
+  );
+  return whyGateFails({ kind: 'backends-without', nodes: draining.map(node => node.key) }, v) === null ? draining : [];
+}
+
+/** Restarts unhealthy FEs, observers, followers, then the leader, which each wave looks up again: it may move. */
+function rollFrontends(v: ClusterView, differ: readonly FeNode[], roll: RestartStrategy): PlannerDecision | null {
+  const free = differ.filter(node => !nodesHeldByOutage(v).has(node));
+  const leader = v.rows?.leader;
+  const rank = (node: FeNode) => {
+    if (node.host.address === leader && !isNodeDown(node)) return 2;
+    const ill = sicknessRank(v, node);
+    return ill > 0 ? -ill : node.row?.role === 'OBSERVER' ? 0 : 1;
+  };
+  const inOrder = free.toSorted((a, b) => rank(a) - rank(b));
+  // While the release changes, the leader must not restart before the others.
+  const candidates = versionChange(v) === null ? inOrder : inOrder.slice(0, 1);
+  const rules = candidates.map(
+    (node): Rule =>
+      () =>
+        rollFrontend(v, node, roll),
+  );
+  return firstDecision([...rules, postponeForOutage(differ)], v);
+}
+
+function rollFrontend(v: ClusterView, node: FeNode, roll: RestartStrategy): PlannerDecision | null {
+  const last = node.host.address === v.rows?.leader;
+  const quorum: SafetyGate = { kind: 'quorum-without', node: node.key };
+  const gates: SafetyGate[] = last ? [quorum] : [quorum, { kind: 'leader-elsewhere', address: node.host.address }];
+  if (outageOfRestart(v, node) !== null) return restartWithOutage(v, [node], roll);
+  const reason = whyGateFails(quorum, v);
+  if (reason === null) {
+    const step = restartStep(node, roll, gates, null);
+    const operations = withGracefulExit(v, node, step.operations);
+    return waveOrNull(last ? 'restart the leader' : 'restart an FE', [{ ...step, operations }]);
+  }
+  return waitOrPostpone(v, node, reason, v.desired.timeouts.fe_ready);
+}
+
+/** For restarts that cause an outage in any order. The first node is down already, or cluster.yaml allows the outage. */
+function restartWithOutage<N extends FeNode | BeNode>(
+  v: ClusterView,
+  nodes: readonly N[],
+  roll: RestartStrategy,
+): PlannerDecision | null {
+  const [first] = nodes;
+  if (first === undefined) return null;
+  const gateOf = (node: N): SafetyGate =>
+    isNodeDown(node) ? { kind: 'already-down', node: node.key } : { kind: 'others-healthy', nodes: [node.key] };
+  const reason = whyGateFails(gateOf(first), v);
+  if (reason !== null) return waitOrPostponeBackends(v, nodes, node => whyGateFails(gateOf(node), v) ?? reason);
+  const outage = isNodeDown(first) ? null : outageOfRestart(v, first);
+  return waveOrNull('restart with an outage', [restartStep(first, roll, [gateOf(first)], outage)]);
+}

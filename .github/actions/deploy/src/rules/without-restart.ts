@@ -1,0 +1,194 @@
+import { APP_ENV, type CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { DeclaredBySql, SqlDifference } from '../world/by-sql/entry.ts';
+import { canSetLive } from '../world/by-sql/settings.ts';
+import { SQL_ENTRIES_BY_ACTION, type SqlAction, type SqlEntryStatement } from '../world/by-sql/table.ts';
+import {
+  type ClusterNode,
+  type ClusterView,
+  isContainerRunning,
+  isNodeUp,
+  isSelectedAndReachable,
+  isUpToDate,
+  needsNewDefinition,
+  peerFrontendsFor,
+  roleDiffers,
+  selectedMachines,
+  staleFiles,
+} from '../world/cluster-view.ts';
+import { memoize } from '../world/memoize.ts';
+import type { Operation } from '../world/operation.ts';
+import { hasNoNodes } from '../world/placement.ts';
+import { groupDrift } from '../world/setting-drift.ts';
+import type { PlannerDecision, Step } from '../world/step.ts';
+import type { ObservedMachine } from '../world/world.ts';
+import {
+  describeMemoryChange,
+  machineStep,
+  nodeStep,
+  observedContainerRef,
+  planProblem,
+  postpone,
+  type Rule,
+  waveOrNull,
+} from './rule.ts';
+import { isBalancingSuspended, versionChange } from './upgrade.ts';
+
+/** Postpones the drift of declared settings that this run can neither set back live nor fix with a planned restart. */
+export function postponeUnfixableDrift(v: ClusterView): PlannerDecision | null {
+  if (v.world.setting_drift === undefined) return null;
+  const left = groupDrift(
+    v,
+    ({ declared, live }, node) =>
+      declared && isSelectedAndReachable(node) && isUpToDate(node) && (live === undefined || !canSetLive(v, node)),
+  );
+  const problems = left.map(({ name, running, expected, nodes, where, toKeep }) =>
+    planProblem(
+      'E_SETTING_DRIFT',
+      nodes.length === 1 ? (nodes[0]?.host.address ?? null) : null,
+      `${name} is ${running} instead of ${expected} on ${where}, and this run cannot set it back without a restart.`,
+      `A restart takes it back: \`npm run repair -- restart\`. ${toKeep}`,
+    ),
+  );
+  return problems.length === 0 ? null : postpone(problems);
+}
+
+/** Replaces files whose change needs no restart, such as identity keys and app.env. */
+export function refreshFiles(v: ClusterView): PlannerDecision | null {
+  const steps = selectedMachines(v).flatMap(({ host, machine }): Step[] => {
+    // `refreshToolMachines` uploads the files of a machine without nodes first.
+    if (hasNoNodes(host)) return [];
+    return refreshStep(host, refreshableFiles(v, host, machine), outdatedServicesByHost(v).has(host.address));
+  });
+  return waveOrNull('refresh files without a restart', steps);
+}
+
+/**
+ * Returns the step that replaces files of one machine; none if there are none.
+ * @param partly whether its other files must stay as they are
+ * @param before operations that must come first
+ */
+export function refreshStep(
+  host: CompiledHost,
+  paths: readonly string[],
+  partly: boolean,
+  before: readonly Operation[] = [],
+): Step[] {
+  if (paths.length === 0) return [];
+  const which = paths.length > 4 ? `${paths.length} files` : paths.join(', ');
+  const refresh: Operation = {
+    kind: 'refresh',
+    host: host.address,
+    digest: host.digest,
+    ...(partly && { only: paths }),
+  };
+  return [machineStep(host.address, 'refresh', `${which} differ`, [...before, refresh])];
+}
+
+/** Services that do not run as declared yet, by the address of their machine. */
+const outdatedServicesByHost = memoize((v: ClusterView): ReadonlyMap<string, ReadonlySet<string>> => {
+  const frontends = v.frontends.filter(node => !isUpToDate(node) || roleDiffers(node));
+  const found = new Map<string, Set<string>>();
+  for (const { host, service } of [...frontends, ...v.backends.filter(node => !isUpToDate(node))])
+    found.set(host.address, (found.get(host.address) ?? new Set()).add(service.name));
+  return found;
+});
+
+/**
+ * Returns the differing files that no outdated service reads. Docker restarts such a service with the files on disk, so
+ * those must stay as its old definition had them.
+ */
+export function refreshableFiles(v: ClusterView, host: CompiledHost, machine: ObservedMachine): readonly string[] {
+  const stale = staleFiles(host, machine);
+  const waiting = outdatedServicesByHost(v).get(host.address);
+  if (stale.length === 0 || waiting === undefined) return stale;
+  const free = host.files.filter(({ path, service }) => (service === null ? path === APP_ENV : !waiting.has(service)));
+  const paths = new Set(free.map(({ path }) => path));
+  return stale.filter(path => paths.has(path));
+}
+
+/** An FE that loses its metadata needs this list to find the others while the founding host is down. */
+export function savePeerLists(v: ClusterView): PlannerDecision | null {
+  const steps = v.frontends.filter(isSelectedAndReachable).flatMap((node): Step[] => {
+    const peers = peerFrontendsFor(v, node.host.address);
+    const { missing, gone } = peerListDifference(v, node, peers);
+    if (missing.length + gone.length === 0) return [];
+    const reasons = [
+      ...(missing.length > 0 ? [`it does not know ${missing.join(', ')} yet`] : []),
+      ...(gone.length > 0 ? [`${gone.join(', ')} left the cluster`] : []),
+    ];
+    return [nodeStep(node, 'remember', reasons.join(', '), [{ kind: 'writeState', host: node.host.address, peers }])];
+  });
+  return waveOrNull('save the list of FEs', steps);
+}
+
+/** An FE that left must be removed from the list, because another cluster may answer at its address one day. */
+export function peerListDifference(
+  v: ClusterView,
+  { machine }: ClusterNode,
+  peers: readonly string[],
+): { missing: string[]; gone: string[] } {
+  const remembered = machine?.fe.state.peers ?? [];
+  const members = new Set(v.rows?.frontends.map(row => row.host));
+  return {
+    missing: peers.filter(peer => !remembered.includes(peer)),
+    gone: remembered.filter(peer => !members.has(peer)),
+  };
+}
+
+/** Whether the node's new memory share is still used by a draining BE on the same machine. */
+export const waitsForDrainedMemory = (v: ClusterView, node: ClusterNode): boolean =>
+  v.world.memory_changes?.[node.key] !== undefined &&
+  isNodeUp(node, v.memory) &&
+  v.leavingBackends.some(
+    one => one.host.address === node.host.address && isSelectedAndReachable(one) && isContainerRunning(one),
+  );
+
+/** Changes the memory limits of running containers that need nothing else. */
+export function applyMemoryLimits(v: ClusterView): PlannerDecision | null {
+  const steps = [...v.frontends, ...v.backends].flatMap((node): Step[] => {
+    const change = v.world.memory_changes?.[node.key];
+    if (
+      change === undefined ||
+      !needsNewDefinition(node) ||
+      !isContainerRunning(node) ||
+      waitsForDrainedMemory(v, node)
+    )
+      return [];
+    // `docker update` cannot take a limit away.
+    if (change.after === 0) return [];
+    const { digest } = node.service;
+    if (node.container?.digest !== change.from || node.container?.declines === digest) return [];
+    return [
+      nodeStep(node, 'set', describeMemoryChange(change), [
+        { kind: 'limitMemory', ...observedContainerRef(node), digest, bytes: change.after },
+      ]),
+    ];
+  });
+  return waveOrNull('change memory limits without a restart', steps);
+}
+
+/** Returns the rule that fixes the differences of one SQL entry, on the nodes that the run may change. */
+export const applyBySql =
+  (action: SqlAction): Rule =>
+  v => {
+    const entry: DeclaredBySql<SqlEntryStatement> = SQL_ENTRIES_BY_ACTION[action];
+    const chosen = entry.differences(v).filter(({ at }) => at === null || typeof at === 'string' || at.selected);
+    return waveOrNull(
+      chosen[0]?.wave ?? '',
+      chosen.map(difference => stepFor(action, difference)),
+    );
+  };
+
+function stepFor(action: SqlAction, difference: SqlDifference<SqlEntryStatement>): Step {
+  const { at, reason, statement, first = [], last = [] } = difference;
+  const operations = [...first, { kind: 'sql', statement } as const, ...last];
+  return at === null || typeof at === 'string'
+    ? machineStep(at, action, reason, operations)
+    : nodeStep(at, action, reason, operations);
+}
+
+/** Skips the rule during a release change: every node restarts then, and the overridden settings must not change. */
+export const unlessReleaseChanges =
+  (rule: Rule): Rule =>
+  v =>
+    versionChange(v) !== null || isBalancingSuspended(v) ? null : rule(v);

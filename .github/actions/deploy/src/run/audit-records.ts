@@ -1,0 +1,107 @@
+import { type DeployError, makeProblem, nullOnDeployError } from '../error.ts';
+import { historyCommand, parseHistory } from '../machine/history.ts';
+import { auditRecord } from '../report/audit-record.ts';
+import type { AuditRecord, RunReport } from '../report/run-report.ts';
+import { redactData } from '../safe-text/redact.ts';
+import type { World } from '../world/world.ts';
+import { GRACE_MS, GracePeriod } from './cancellation.ts';
+import { requestedHosts } from './chosen-hosts.ts';
+import { type ClusterMachines, clusterMachinesAt } from './fleet.ts';
+import { type RunOptions, type RunState, updateRunState } from './run-state.ts';
+
+/** Returns the report that remains if the runner kills this run before it ends. */
+export function killedRunReport(report: RunReport, { provenance }: RunOptions, world: World): RunReport {
+  const cutOff = makeProblem({
+    code: 'E_CUT_OFF',
+    message: 'The run was killed after its first step had started, before it could report its progress.',
+    hint: 'Deploy again: the next run checks the cluster and continues.',
+  });
+  const begun: RunReport = { ...report, outcome: 'failed', problems: [cutOff] };
+  return { ...begun, record: auditRecord(begun, provenance.repository, world) };
+}
+
+/**
+ * Writes the audit record (who changed what, when and why) on each machine that the run touched. If one of these is
+ * leaving or busy, every locked machine gets the record too. Does nothing if the run changed nothing.
+ */
+export async function recordRun(
+  { desired: { cluster }, provenance, secrets, signal }: RunOptions,
+  machines: ClusterMachines,
+  state: RunState,
+  report: () => RunReport,
+): Promise<{ readonly record?: AuditRecord }> {
+  const { freed } = state;
+  const begun = state.records.filter(({ outcome }) => outcome !== 'not-begun');
+  if (freed.length === 0 && begun.length === 0) return {};
+  const record = redactData(auditRecord(report(), provenance.repository, state.before), secrets);
+  // Writing a record needs the machine's lock, so take the locks that this run has just freed.
+  const locking = freed.map(host => nullOnDeployError(machines.open(host).then(session => session.lock())));
+  await GracePeriod.of(signal).within(GRACE_MS.record, Promise.all(locking));
+  const stays = (address: string | null): boolean =>
+    address !== null && machines.locked.has(address) && cluster.hosts.some(host => host.address === address);
+  const isCertain = begun.every(({ step, outcome }) => stays(step.host) && outcome !== 'running');
+  const keepers = new Set([
+    ...begun.flatMap(({ step }) => step.host ?? []),
+    ...(isCertain ? [] : machines.locked),
+    ...freed.map(host => host.address),
+  ]);
+  updateRunState(state, { notes: await writeAuditRecord(machines, keepers, record, signal) });
+  return { record };
+}
+
+/**
+ * Writes the record on these locked machines.
+ * @returns a note about those on which that failed; [] if there are none
+ */
+export async function writeAuditRecord(
+  machines: ClusterMachines,
+  keepers: ReadonlySet<string>,
+  record: AuditRecord,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const kept = machines.record(keepers, `${JSON.stringify(record)}\n`);
+  const unwritten = (await GracePeriod.of(signal).within(GRACE_MS.record, kept)) ?? [...keepers];
+  return unwritten.length === 0 ? [] : [`The record of this run could not be written on ${unwritten.join(', ')}.`];
+}
+
+export interface RunHistory {
+  /** Newest first, each run once. */
+  readonly runs: readonly (AuditRecord & { readonly hosts: readonly string[] })[];
+  /** Why machines could not be asked, by address. */
+  readonly unreached: ReadonlyMap<string, DeployError>;
+}
+
+/** Reads the records that the chosen machines keep of the runs that changed them. */
+export async function readRunHistory(options: RunOptions): Promise<RunHistory> {
+  const hosts = requestedHosts(options);
+  const machines = clusterMachinesAt(hosts, options);
+  const runs = new Map<string, AuditRecord & { hosts: string[] }>();
+  try {
+    await machines.observeMachines();
+    for (const host of hosts) {
+      if (host.maintenance || machines.unreached.has(host.address)) continue;
+      const { stdout } = await machines.connections.exec(host, historyCommand(host));
+      for (const record of parseHistory(stdout).flatMap(parseRecord)) {
+        const key = `${record.started} ${record.run}`;
+        const known = runs.get(key);
+        if (known === undefined) runs.set(key, { ...record, hosts: [host.address] });
+        else known.hosts.push(host.address);
+      }
+    }
+  } finally {
+    await machines.close();
+  }
+  const newestFirst = [...runs.values()].sort((a, b) => (a.started < b.started ? 1 : -1));
+  return { runs: newestFirst, unreached: machines.unreached };
+}
+
+/** Skips a record that this program did not write. */
+function parseRecord(text: string): AuditRecord[] {
+  try {
+    const record = JSON.parse(text);
+    const whole = record?.format === 1 && typeof record.started === 'string' && Array.isArray(record.steps);
+    return whole ? [record] : [];
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,72 @@
+import { makeProblem, type Problem } from '../error.ts';
+
+/**
+ * Limits how long a cancelled run continues. A runner kills the run about ten seconds after cancelling it, and by then
+ * the run must have reported where it stopped. Each signal has one instance, so all parts count from the same moment.
+ */
+export class GracePeriod {
+  static readonly #all = new WeakMap<AbortSignal, GracePeriod>();
+  readonly #armed = new Set<() => void>();
+  #since: number | null = null;
+
+  private constructor(signal: AbortSignal) {
+    const begin = () => {
+      this.#since = performance.now();
+      for (const arm of this.#armed) arm();
+      this.#armed.clear();
+    };
+    if (signal.aborted) begin();
+    else signal.addEventListener('abort', begin, { once: true });
+  }
+
+  static of(signal: AbortSignal): GracePeriod {
+    const there = GracePeriod.#all.get(signal) ?? new GracePeriod(signal);
+    GracePeriod.#all.set(signal, there);
+    return there;
+  }
+
+  /**
+   * Returns the result of `work`, or null if it is still running `ms` after the cancellation. `work` itself goes on.
+   */
+  within<T>(ms: number, work: Promise<T>): Promise<T | null> {
+    return new Promise((resolve, reject) => {
+      let timer: NodeJS.Timeout | undefined;
+      const arm = () => {
+        const left = (this.#since ?? 0) + ms - performance.now();
+        timer = setTimeout(() => resolve(null), Math.max(0, left));
+      };
+      if (this.#since === null) this.#armed.add(arm);
+      else arm();
+      const over = () => {
+        clearTimeout(timer);
+        this.#armed.delete(arm);
+      };
+      work.finally(over).then(resolve, reject);
+    });
+  }
+}
+
+/** Milliseconds after the cancellation. Each limit leaves time for the parts that follow. */
+export const GRACE_MS = {
+  /** An operation that runs on a machine, or a statement. */
+  operation: 3000,
+  /** One more read of the cluster's rows. */
+  observe: 4000,
+  /** The whole run except its record. */
+  run: 4500,
+  record: 5500,
+  /** Releasing the locks and closing the connections. */
+  close: 6000,
+} as const;
+
+const cancelled = (when: string): Problem =>
+  makeProblem({
+    code: 'E_CANCELLED',
+    message: `The run was cancelled ${when}.`,
+    hint: 'Run it again: the next deploy finishes any step that was interrupted.',
+  });
+
+export const cancelledBefore = (what: string): Problem => cancelled(`before ${what}`);
+
+/** The report still lists every step that the run had begun. */
+export const CANCELLED_WHILE_WAITING = cancelled('while it waited for an answer');

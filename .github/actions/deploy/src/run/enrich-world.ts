@@ -1,0 +1,114 @@
+import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { findDowngradeBlockers, findRemovedLocations } from '../repository/earlier-settings.ts';
+import { findLeavingHosts } from '../repository/leaving-hosts.ts';
+import { settingsToChange, wantedAndCurrentTexts } from '../repository/settings-to-change.ts';
+import { isComputeNode, needsNewDefinition, readOnlyView } from '../world/cluster-view.ts';
+import { pendingDataMoves } from '../world/data-moves.ts';
+import { hasNewAddress } from '../world/moved-machines.ts';
+import { nodeServicesOf } from '../world/placement.ts';
+import { declaredBeSettings, findSettingDrift } from '../world/setting-drift.ts';
+import { unknown, type World } from '../world/world.ts';
+import { findReturnedHosts, LEFT_UNSEEN_PHRASE } from './came-back.ts';
+import type { ClusterMachines } from './fleet.ts';
+import type { RunOptions } from './run-state.ts';
+
+/**
+ * Adds what an observation does not show: which settings change, which nodes were removed from cluster.yaml, and which
+ * tables have few replicas. An unreachable machine that is leaving does not stop the run, because SQL alone can remove
+ * its nodes.
+ */
+export async function enrichWorld(
+  options: RunOptions,
+  machines: ClusterMachines,
+  seen: World,
+): Promise<{ readonly world: World; readonly notes: readonly string[] }> {
+  const { desired, generated } = options;
+  const { cluster } = desired;
+  const [known, back, old_locations, one_way, thin, low] = await Promise.all([
+    findLeavingHosts(generated, cluster, seen),
+    findReturnedHosts(options, seen),
+    findRemovedLocations(generated, cluster, seen),
+    findDowngradeBlockers(generated, cluster, seen, names => machines.live.beSettings(names)),
+    singleReplicas(cluster, machines, seen),
+    lowReplicas(options, machines, seen),
+  ]);
+  const returned = back.filter(({ address }) => known.every(host => host.address !== address));
+  const leaving = [...known, ...returned];
+  const world = await machines.follow(
+    { ...seen, ...settingsToChange(desired, seen), old_locations, one_way, ...thin, ...low },
+    leaving,
+  );
+  const notes = world.leaving.flatMap(host => {
+    const { address } = host;
+    const answer = world.hosts[address];
+    if (answer?.known !== false || cluster.hosts.some(one => one.address === address)) return [];
+    if (hasNewAddress(cluster.hosts, world, address)) return [];
+    return [
+      `${address} ${LEFT_UNSEEN_PHRASE}: ${answer.reason}. If it gets power again, its containers start again: run ${removalCommand(host)} there.`,
+    ];
+  });
+  return { world, notes: [...notes, ...returned.map(returnedHostNote)] };
+}
+
+/** This queries every table, so it runs only if the answer could block a move of data folders. */
+async function singleReplicas(
+  desired: ClusterJson,
+  machines: ClusterMachines,
+  seen: World,
+): Promise<Pick<World, 'single_replica_tables'>> {
+  const moves = readOnlyView(desired, seen).backends.some(
+    ({ service, machine }) => pendingDataMoves(service, machine).length > 0,
+  );
+  const thin =
+    moves && !desired.allow_outage && hasLeader(seen) ? await machines.live.lowReplicasByDefinition(seen) : null;
+  return thin?.known === true ? { single_replica_tables: thin.value.one_replica } : {};
+}
+
+/** This also queries every table, so it runs only if a BE with tablets may have to stop. */
+async function lowReplicas(
+  { desired, request }: RunOptions,
+  machines: ClusterMachines,
+  seen: World,
+): Promise<Pick<World, 'low_replica_tables'>> {
+  const { rows, backends } = readOnlyView(desired.cluster, seen);
+  const stopsAny = request.intent === 'restart' || request.intent === 'reboot';
+  if (!backends.some(node => !isComputeNode(node) && (stopsAny || needsNewDefinition(node)))) return {};
+  return {
+    low_replica_tables:
+      rows === null
+        ? unknown('no leader answered when the run began')
+        : await machines.live.lowReplicasByPartition(rows),
+  };
+}
+
+const removalCommand = (host: CompiledHost): string =>
+  `\`docker rm -f ${nodeServicesOf(host)
+    .map(({ name }) => name)
+    .join(' ')}\``;
+
+const returnedHostNote = (host: CompiledHost): string =>
+  `${host.address} left the cluster while it was down, and its containers run again. A deploy removes them, as ${removalCommand(host)} there does.`;
+
+export const hasLeader = ({ cluster }: World): boolean => cluster.known && cluster.value.leader !== null;
+
+/** Whether the leader has shown more leaving nodes since the run began. Only a leader knows them all. */
+export async function hasNewLeavingHosts(
+  { generated, desired, signal }: RunOptions,
+  world: World | null,
+): Promise<boolean> {
+  if (signal.aborted || world === null || !hasLeader(world)) return false;
+  const leaving = await findLeavingHosts(generated, desired.cluster, world);
+  return leaving.some(host => world.leaving.every(({ address }) => address !== host.address));
+}
+
+/** Adds the settings whose running values differ from cluster.yaml. */
+export async function withSettingDrift(
+  { desired }: RunOptions,
+  machines: ClusterMachines,
+  world: World,
+): Promise<World> {
+  if (!hasLeader(world)) return world;
+  const texts = wantedAndCurrentTexts(desired, world);
+  const running = await machines.live.runningSettings(world, declaredBeSettings(desired.cluster, world, texts));
+  return { ...world, setting_drift: findSettingDrift(desired.cluster, world, texts, running) };
+}

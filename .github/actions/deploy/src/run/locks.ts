@@ -1,0 +1,217 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { compareAddresses } from '#compiler/contract/address.ts';
+import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { DeployError, type Problem } from '../error.ts';
+import type { MachineSession } from '../machine/session.ts';
+import type { Plan } from '../plan/plan.ts';
+import { shellQuote } from '../ssh/shell-text.ts';
+import { majority } from '../world/gates.ts';
+import { type Known, known, type LockOwner, type ObservedMachine, type World } from '../world/world.ts';
+import { requestedHosts } from './chosen-hosts.ts';
+import type { ClusterMachines } from './fleet.ts';
+import type { RunOptions, RunState } from './run-state.ts';
+import unlockScript from './unlock.sh';
+
+const PAUSE_MS = 1000;
+
+export interface LockableMachines {
+  open(host: CompiledHost): Promise<Pick<MachineSession, 'lock'>>;
+  /** Releases the machine's lock, held or not. */
+  release(address: string): Promise<void>;
+}
+
+type Locking = Pick<RunOptions, 'onProgress' | 'signal'> & { readonly desired: Pick<RunOptions['desired'], 'cluster'> };
+
+/**
+ * Locks the machines that a plan needs, and observes the cluster again under the lock.
+ * @throws DeployError as `lockHosts` does
+ */
+export async function lockAndObserve(
+  options: RunOptions,
+  machines: ClusterMachines,
+  before: World,
+  plan: Plan,
+): Promise<World> {
+  const seen = await lockHosts(options, machines, before, plan.hosts);
+  const hosts = { ...before.hosts, ...seen };
+  return machines.observe({ ...before, hosts }, { machines: [], answers: 'all' });
+}
+
+/**
+ * Locks a majority of the FE hosts, so that two runs can never both go on, then every host that the plan touches: all
+ * or none. If no FE returns rows, there may be no cluster yet, so it locks every FE host that was reached.
+ *
+ * Locks FE hosts one by one in the order of their addresses, so that one of two competing runs gets them all. Locks the
+ * rest together, because thirty machines would cost thirty round trips. That cannot deadlock: a run that finds a host
+ * taken releases everything. Two runs whose FE lists share no majority still share the hosts that they touch.
+ * @returns the locked machines, as observed under the lock
+ * @throws DeployError E_LOCKED with the owner of the lock after `timeouts.lock`, E_NO_MAJORITY
+ */
+export async function lockHosts(
+  { desired: { cluster }, onProgress, signal }: Locking,
+  machines: LockableMachines,
+  world: World,
+  touched: readonly string[],
+): Promise<World['hosts']> {
+  const { arbiters, rest } = hostsToLock(cluster, world, touched);
+  const limitSeconds = cluster.timeouts.lock;
+  const end = performance.now() + limitSeconds * 1000;
+  for (;;) {
+    const seen: Record<string, Known<ObservedMachine>> = {};
+    let busy: Busy | null = null;
+    for (const host of arbiters) busy ??= await lockOne(machines, host, seen);
+    busy ??= (await Promise.all(rest.map(host => lockOne(machines, host, seen)))).find(one => one !== null) ?? null;
+    if (busy === null) return seen;
+    await Promise.all([...arbiters, ...rest].map(host => machines.release(host.address)));
+    const by = busy.owner === null ? 'another run' : `${busy.owner.run} (${busy.owner.actor})`;
+    onProgress({ host: busy.host.address, service: null, doing: `waiting for the lock of ${by}` });
+    if (performance.now() >= end || signal.aborted) throw lockedError(busy, limitSeconds);
+    // The pause is random, because two runs that gave way to each other must not do so for ever.
+    await sleep(PAUSE_MS * (0.5 + Math.random()));
+  }
+}
+
+interface Busy {
+  readonly host: CompiledHost;
+  readonly owner: LockOwner | null;
+}
+
+const byAddress = (a: CompiledHost, b: CompiledHost): number => compareAddresses(a.address, b.address);
+
+function hostsToLock(
+  cluster: ClusterJson,
+  world: World,
+  touched: readonly string[],
+): { arbiters: CompiledHost[]; rest: CompiledHost[] } {
+  const frontends = cluster.hosts.filter(host => host.fe !== null).sort(byAddress);
+  const reached = frontends.filter(host => world.hosts[host.address]?.known === true);
+  const needed = majority(frontends.length);
+  if (reached.length < needed) {
+    throw new DeployError({
+      code: 'E_NO_MAJORITY',
+      step: 'lock',
+      message: `${reached.length} of ${frontends.length} FE hosts can be reached, but a run that changes anything must lock a majority of them.`,
+      hint: 'Start more FE hosts, or check why they do not answer.',
+    });
+  }
+  // Any two majorities share a machine, so it does no harm that another run may choose others.
+  const lockable = reached.filter(host => takesLock(host, world));
+  const enough = lockable.length >= needed ? lockable : reached;
+  const arbiters = world.cluster.known ? enough.slice(0, needed) : reached;
+  const leaving = world.leaving.filter(
+    ({ address }) => world.hosts[address]?.known === true && !cluster.hosts.some(host => host.address === address),
+  );
+  const rest = [...cluster.hosts, ...leaving]
+    .filter(host => touched.includes(host.address) && !arbiters.includes(host))
+    .sort(byAddress);
+  return { arbiters, rest };
+}
+
+/** The lock is a file, which cannot be written on a disk that is full or read-only. */
+function takesLock({ address, deploy_dir }: CompiledHost, { hosts }: World): boolean {
+  const machine = hosts[address];
+  const disk = machine?.known === true ? machine.value.disks.find(({ path }) => path === deploy_dir) : undefined;
+  return disk === undefined || (disk.access === 'writable' && disk.free > 0);
+}
+
+async function lockOne(
+  machines: LockableMachines,
+  host: CompiledHost,
+  seen: Record<string, Known<ObservedMachine>>,
+): Promise<Busy | null> {
+  const session = await machines.open(host);
+  const answer = await session.lock();
+  if (!answer.locked) return { host, owner: answer.owner };
+  seen[host.address] = known(answer.machine);
+  return null;
+}
+
+function lockedError({ host, owner }: Busy, limitSeconds: number): DeployError {
+  const who =
+    owner === null
+      ? 'another run'
+      : `${owner.run} (${owner.actor}, commit ${owner.commit.slice(0, 12) || 'none'}, since ${owner.since})`;
+  return new DeployError({
+    code: 'E_LOCKED',
+    host: host.address,
+    step: 'lock',
+    message: `${host.address} is locked by ${who}. This run waited ${limitSeconds} s for the lock.`,
+    hint: 'Wait until that run ends, or cancel it. Its lock becomes free once the steps that it started have finished.',
+  });
+}
+
+/** `alive`: a living run holds the lock. `left`: a process that a dead run has left behind holds it. */
+type LockState = 'free' | 'alive' | 'left' | 'freed' | 'stuck';
+
+/**
+ * Reports who holds the locks, and frees those of dead runs. A lock that stays held is a problem, except in a dry run.
+ */
+export async function freeDeadLocks(
+  options: RunOptions,
+  machines: ClusterMachines,
+  { hosts }: World,
+): Promise<Pick<RunState, 'freed' | 'notes' | 'problems' | 'ended'>> {
+  const { dryRun } = options;
+  const locked = requestedHosts(options).flatMap(host => {
+    const answer = hosts[host.address];
+    return answer?.known !== true || answer.value.lock === null ? [] : [{ host, owner: answer.value.lock }];
+  });
+  const answers = await Promise.all(
+    locked.map(async one => ({ ...one, ...(await runUnlockScript(machines, one.host, dryRun)) })),
+  );
+  const notes = locked.length === 0 ? ['No machine is locked.'] : [];
+  const problems: Problem[] = [];
+  for (const { host, owner, state, processes } of answers) {
+    const { address } = host;
+    const message = lockStateText(address, state, ownerText(owner), processes.join(', '));
+    if (dryRun || (state !== 'alive' && state !== 'stuck')) notes.push(message);
+    else problems.push({ code: 'E_LOCKED', host: address, step: 'unlock', message, hint: HINTS[state] });
+  }
+  const freed = answers.flatMap(({ host, state }) => (state === 'freed' ? [host] : []));
+  const isFree = answers.every(({ state }) => state === 'free');
+  return { freed, notes, problems, ended: freed.length > 0 ? 'changed' : isFree ? 'converged' : 'differs' };
+}
+
+interface Answer {
+  readonly state: LockState;
+  /** For example `docker (812)`. */
+  readonly processes: readonly string[];
+}
+
+async function runUnlockScript(machines: ClusterMachines, host: CompiledHost, dryRun: boolean): Promise<Answer> {
+  const words = ['sh', '-c', shellQuote(unlockScript), 'sh', shellQuote(host.deploy_dir), dryRun ? 'look' : 'free'];
+  const { stdout } = await machines.connections.exec(host, words.join(' '));
+  const lines = (stdout.split('\nstarrocks-ha unlock\n')[1] ?? '').split('\n');
+  const said = lines.find(line => line.startsWith('state '))?.slice('state '.length);
+  const state = STATES.find(one => one === said) ?? 'stuck';
+  const processes = lines.flatMap(line => {
+    const match = /^process (\d+) (.*)$/.exec(line);
+    return match === null ? [] : [`${match[2]} (${match[1]})`];
+  });
+  return { state, processes };
+}
+
+const STATES: readonly LockState[] = ['free', 'alive', 'left', 'freed', 'stuck'];
+
+const ownerText = (owner: LockOwner): string =>
+  owner.run ? `${owner.run} (${owner.actor || 'somebody'}, since ${owner.since})` : 'an unknown program';
+
+const HINTS = {
+  alive: 'Wait until that run ends, or cancel it.',
+  stuck: 'Log in to the machine and check what that process waits for.',
+};
+
+function lockStateText(address: string, state: LockState, by: string, processes: string): string {
+  switch (state) {
+    case 'free':
+      return `The lock of ${address} is free again.`;
+    case 'alive':
+      return `${address} is locked by ${by}, which still runs: ${processes}.`;
+    case 'left':
+      return `${address} is locked by ${by}. That run is gone, but processes that it started still run: ${processes}. Run unlock with a reason, and not as a dry run, to stop them.`;
+    case 'freed':
+      return `The lock of ${address}, held by ${by}, is free. Processes that it left were stopped: ${processes}. Deploy again.`;
+    case 'stuck':
+      return `The lock of ${address}, held by ${by}, could not be freed: ${processes || 'its holder belongs to another user'}.`;
+  }
+}

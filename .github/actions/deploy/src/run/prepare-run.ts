@@ -1,0 +1,214 @@
+import { readFile } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { parseClusterKnownHosts } from '../diagnose/host-keys.ts';
+import { DeployError } from '../error.ts';
+import type { Env } from '../github/client.ts';
+import { assertGeneratedIsFresh } from '../repository/check-generated.ts';
+import { type DesiredState, readDesiredState } from '../repository/desired-state.ts';
+import { parseOtherClusterBackups } from '../repository/other-backups.ts';
+import { headOfMain, readProvenance } from '../repository/provenance.ts';
+import { maskedValues, readServiceSecrets, secretValue } from '../repository/secrets.ts';
+import { splitList } from '../split-list.ts';
+import { newSshCounters } from '../ssh/counters.ts';
+import { keyringOf, type SshCredentials } from '../ssh/credentials.ts';
+import { VERBS, type Verb } from '../verbs.ts';
+import type { RunRequest } from '../world/cluster-view.ts';
+import { allServicesOf, isTool } from '../world/placement.ts';
+import { decodeApproval } from './approval.ts';
+import { chosenHosts } from './chosen-hosts.ts';
+import type { OnProgress } from './contract.ts';
+import type { RunOptions } from './run-state.ts';
+
+/** A run as a person or a workflow asks for it, before any check. */
+export interface RunInput {
+  readonly mode: Verb;
+  readonly generated: string;
+  /** The cluster file that `generated` must match; null if there is none (a copied folder). */
+  readonly clusterFile: string | null;
+  readonly knownHosts: string;
+  readonly credentials: SshCredentials;
+  /** null: read it from the environment variable that cluster.yaml names. Ignored if cluster.yaml names none. */
+  readonly password: string | null;
+  /** A token for GitHub's API, in a workflow. */
+  readonly token: string | null;
+  /** Addresses, or [] for all. */
+  readonly hosts: readonly string[];
+  /** Name of a service, or '' for all. */
+  readonly service: string;
+  /** The reason in the words of the person who started it, or ''. */
+  readonly reason: string;
+  /** The output `approval` of a plan, or '' to allow every step that is necessary. */
+  readonly approved: string;
+  readonly dryRun: boolean;
+  /** Write rows while nodes restart, and read them back at the end. */
+  readonly checkWrites: boolean;
+  readonly parallelism: number;
+  /** Limits in seconds that replace those of cluster.yaml in this run: `lock=60 fe_ready=900`, or ''. */
+  readonly timeouts: string;
+  /** `reboot`: a shell command for each machine before it reboots; '' or absent for none. */
+  readonly before?: string;
+  /** `backup` and `restore`: names, separated by commas or blanks; '' or absent for the choice of cluster.yaml. */
+  readonly databases?: string;
+  /** `restore`: the name of a backup, or the folder of another cluster's backups; '' or absent for the newest. */
+  readonly from?: string;
+}
+
+/** Reads everything that a run needs, and checks it. @throws DeployError for a problem that a person must fix first */
+export async function prepareRun(
+  input: RunInput,
+  env: Env,
+  onProgress: OnProgress,
+  signal: AbortSignal,
+): Promise<RunOptions> {
+  const desired = withTimeouts(await readDesiredState(input.generated), input.timeouts);
+  if (input.clusterFile !== null) await assertGeneratedIsFresh(input.clusterFile, input.generated);
+  const { credentials } = input;
+  // Check the key here, because otherwise every machine would report the same error.
+  const { keys } = keyringOf(credentials);
+  const clone = dirname(resolve(input.generated));
+  const password = passwordOf(desired.cluster, input.password, env);
+  const source = input.mode === 'restore' ? parseOtherClusterBackups(input.from ?? '', desired.cluster, env) : null;
+  const service_secrets = source === null ? readServiceSecrets(desired.cluster, input, env) : {};
+  const databases = databasesOf(input);
+  const counters = newSshCounters();
+  const files = [input.generated, ...(input.clusterFile === null ? [] : [input.clusterFile])].map(file =>
+    resolve(file),
+  );
+  return {
+    mode: input.mode,
+    desired,
+    provenance: await readProvenance(clone, env, files),
+    generated: input.generated,
+    clone,
+    headOfMain: () => headOfMain(clone, env, input.token),
+    request: requestOf(input, desired),
+    approved: decodeApproval(input.approved),
+    why: runReason(input, env),
+    dryRun: input.dryRun,
+    checkWrites: input.checkWrites,
+    connection: {
+      credentials,
+      knownHosts: parseClusterKnownHosts(desired.cluster, await readFile(input.knownHosts, 'utf8').catch(() => '')),
+      counters,
+      signal,
+    },
+    password,
+    service_secrets,
+    ...(source !== null && { source }),
+    ...(databases.length > 0 && { databases }),
+    parallelism: input.parallelism,
+    onProgress,
+    signal,
+    secrets: [
+      ...keys.flatMap(key => key.secrets),
+      ...[input.password, password, input.token].flatMap(one => (one ? [one] : [])),
+      ...maskedValues(desired, env),
+      ...Object.values(source?.secrets ?? {}),
+    ],
+    counters: () => {
+      const { operations, ...totals } = counters;
+      return { ...totals, ...operations };
+    },
+  };
+}
+
+/** Prepares a run that sends no SQL, and so needs no password, and that shows no progress. */
+export const prepareRunWithoutSql = (input: RunInput, env: Env): Promise<RunOptions> =>
+  prepareRun({ ...input, password: '' }, env, () => undefined, new AbortController().signal);
+
+function databasesOf({ mode, databases = '' }: RunInput): string[] {
+  const names = splitList(databases);
+  if (names.length === 0 || VERBS[mode].usesBucket) return names;
+  throw new DeployError({
+    code: 'E_INPUT',
+    message: `${mode} is not about single databases.`,
+    hint: 'Leave `databases` out: it is for `backup` and `restore`.',
+  });
+}
+
+const DAY = 86_400;
+
+/** Replaces limits of cluster.yaml with those of this run. @throws DeployError E_INPUT */
+function withTimeouts({ cluster, ...rest }: DesiredState, wanted: string): DesiredState {
+  const names = Object.keys(cluster.timeouts);
+  const limits = splitList(wanted).map((limit): [string, number] => {
+    const [, name = '', seconds = ''] = /^([a-z_]+)=(\d{1,5})$/.exec(limit) ?? [];
+    // With 0, a run does not wait for the lock of another run.
+    const fewest = name === 'lock' ? 0 : 1;
+    if (names.includes(name) && Number(seconds) >= fewest && Number(seconds) <= DAY) return [name, Number(seconds)];
+    throw new DeployError({
+      code: 'E_INPUT',
+      message: `timeouts: ${JSON.stringify(limit)} is not a valid limit.`,
+      hint: `Write NAME=SECONDS, for example \`lock=60 fe_ready=900\`. The limit is one day, and the names are ${names.join(', ')}.`,
+    });
+  });
+  return { ...rest, cluster: { ...cluster, timeouts: { ...cluster.timeouts, ...Object.fromEntries(limits) } } };
+}
+
+/**
+ * Ignores a password that cluster.yaml does not declare: setting it would lock out everybody who logs in without one.
+ */
+function passwordOf(cluster: ClusterJson, given: string | null, env: Env): string | null {
+  // '' comes from commands that send no SQL.
+  if (cluster.password_env === null || given === '') return null;
+  const value = secretValue(given ?? env[cluster.password_env]);
+  if (value && !/[\r\n]/.test(value)) return value;
+  if (value) {
+    throw new DeployError({
+      code: 'E_INPUT',
+      message: `The StarRocks password in ${cluster.password_env} has more than one line.`,
+      hint: 'Give the password alone, on one line.',
+    });
+  }
+  throw new DeployError({
+    code: 'E_PASSWORD_MISSING',
+    message: `cluster.yaml reads the StarRocks password from ${cluster.password_env}, but that variable is empty.`,
+    hint: `Set the environment variable ${cluster.password_env}; in the workflow, give the Action the input starrocks-password from a secret.`,
+  });
+}
+
+function requestOf({ mode, hosts, service, before = '' }: RunInput, { cluster }: DesiredState): RunRequest {
+  const { intent } = VERBS[mode];
+  // A host to drop is no longer in cluster.yaml.
+  if (intent !== 'drop') chosenHosts(cluster, hosts);
+  const refuse = (message: string, hint: string) => new DeployError({ code: 'E_INPUT', message, hint });
+  if (intent === 'reboot' && service !== '')
+    throw refuse('A machine reboots with all its services.', 'Leave `service` out.');
+  if (intent !== 'converge' && isTool(service))
+    throw refuse(`${service} is no node of the cluster, so ${mode} does not know it.`, 'Deploy: that starts it.');
+  if (intent !== 'reboot' && before.trim() !== '')
+    throw refuse(`${mode} runs no command on the machines.`, 'Leave `before` out: it is for `reboot`.');
+  return {
+    hosts: hosts.length === 0 ? null : new Set(hosts),
+    service: serviceOf(service, cluster),
+    intent,
+    ...(before.trim() !== '' && { before }),
+  };
+}
+
+function serviceOf(wanted: string, { hosts }: ClusterJson): ServiceName | null {
+  if (wanted === '') return null;
+  const names = [...new Set(hosts.flatMap(allServicesOf).map(one => one.name))];
+  const service = names.find(name => name === wanted);
+  if (service !== undefined) return service;
+  throw new DeployError({
+    code: 'E_UNKNOWN_SERVICE',
+    message: `No host in cluster.yaml has a service named ${JSON.stringify(wanted)}.`,
+    hint: `Choose among ${names.join(', ')}.`,
+  });
+}
+
+/** Returns the reason for this run; null if it needs none. @throws DeployError E_NO_REASON */
+export function runReason({ mode, reason, dryRun, approved }: RunInput, env: Env): string | null {
+  const why = reason.trim();
+  if (why !== '') return why;
+  // The commit explains a deploy of main. A run without an approval that a person starts in a workflow is a repair.
+  const byHand = VERBS[mode].appliesAll && approved === '' && env['GITHUB_EVENT_NAME'] === 'workflow_dispatch';
+  if (dryRun || !(byHand || VERBS[mode].needsReason)) return null;
+  throw new DeployError({
+    code: 'E_NO_REASON',
+    message: `${mode} changes the cluster by hand and needs a reason.`,
+    hint: 'Give the reason in a few words (--reason, or the input reason). The record of the run keeps it.',
+  });
+}

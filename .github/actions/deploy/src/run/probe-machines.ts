@@ -1,0 +1,117 @@
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { diagnoseCluster } from '../diagnose/diagnose.ts';
+import { causeText, type Diagnosis } from '../diagnose/diagnosis.ts';
+import { diagnosisQuestions, logQuestions } from '../diagnose/evidence.ts';
+import { evaluatePreflight, preflightQuestions } from '../diagnose/machine-checks.ts';
+import { nullOnDeployError, type Problem } from '../error.ts';
+import { type ProbeAnswer, type ProbeQuestion, parseProbe, probeCommand } from '../machine/probe.ts';
+import type { Plan } from '../plan/plan.ts';
+import type { FetchedLog } from '../report/run-report.ts';
+import { redactText } from '../safe-text/redact.ts';
+import { VERBS } from '../verbs.ts';
+import type { Deviation } from '../verify/deviation.ts';
+import { RESTART_ACTIONS } from '../world/step.ts';
+import { nodeKey, type World } from '../world/world.ts';
+import { requestedHosts } from './chosen-hosts.ts';
+import type { ClusterMachines } from './fleet.ts';
+import type { RunOptions, RunState } from './run-state.ts';
+
+/**
+ * Finds the causes of unhealthy nodes: for `diagnose`, after a run has failed in a step, and when a run that changes
+ * nothing has found errors.
+ */
+export async function diagnoseRun(options: RunOptions, machines: ClusterMachines, state: RunState): Promise<void> {
+  const hasFailed = state.problems.length > 0 && state.records.length > 0;
+  const isSick = state.findings.some(({ severity }) => severity === 'error') && VERBS[options.mode].kind !== 'change';
+  if (options.mode !== 'diagnose' && !hasFailed && !isSick) return;
+  const { world } = state;
+  const { cluster } = options.desired;
+  if (world === null) return;
+  const answers = await probeMachines(options, machines, diagnosisQuestions(cluster, world));
+  const found = diagnoseCluster(cluster, world, answers, restartReasons(state));
+  // Other runs list what is not deployed elsewhere in their report.
+  state.diagnoses = options.mode === 'diagnose' ? found : found.filter(({ code }) => code !== 'D_NOT_DEPLOYED');
+  state.findings = withDiagnosedCauses(state.findings, state.diagnoses);
+  if (options.mode !== 'diagnose') return;
+  // The diagnoses name the machines that were not reached.
+  state.problems = [];
+  state.ended = state.diagnoses.length > 0 ? 'differs' : 'converged';
+}
+
+/** Returns why this run has restarted nodes, by node key. */
+const restartReasons = ({ records }: RunState): ReadonlyMap<string, string> =>
+  new Map(
+    records.flatMap(({ step, outcome }) =>
+      outcome !== 'not-begun' && RESTART_ACTIONS.has(step.action) && step.host !== null && step.service !== null
+        ? [[nodeKey(step.host, step.service), step.reason] as const]
+        : [],
+    ),
+  );
+
+export async function collectLogs(options: RunOptions, machines: ClusterMachines): Promise<FetchedLog[]> {
+  const { service } = options.request;
+  const chosen = requestedHosts(options).filter(({ maintenance }) => !maintenance);
+  const answers = await probeMachines(
+    options,
+    machines,
+    new Map(chosen.map(host => [host.address, logQuestions(host, service)])),
+  );
+  return [...answers].flatMap(([address, { logs }]) =>
+    logs.map(({ name, text }) => ({ name: `${address}/${name}`, text })),
+  );
+}
+
+/**
+ * Before anything changes, checks the machines that get their first service of this cluster or that have a restart.
+ * @returns problems that must stop the run, and notes for its report
+ */
+export async function preflight(
+  options: RunOptions,
+  machines: ClusterMachines,
+  world: World,
+  { waves }: Plan,
+): Promise<{ readonly problems: readonly Problem[]; readonly notes: readonly string[] }> {
+  const { cluster } = options.desired;
+  const wanted = preflightQuestions(cluster, world, waves);
+  if (wanted.size === 0) return { problems: [], notes: [] };
+  const asked = cluster.hosts.filter(({ address }) => wanted.has(address));
+  // Open the sessions at the same time: that changes nothing on the machines and saves a round trip later.
+  const [answers] = await Promise.all([
+    probeMachines(options, machines, wanted),
+    ...asked.map(host => nullOnDeployError(machines.open(host))),
+  ]);
+  const { problems, warnings: notes } = evaluatePreflight(options.desired, world, answers);
+  return { problems, notes };
+}
+
+/** Leaves out machines that do not answer, because the report already names those that were not reached. */
+async function probeMachines(
+  { desired, secrets }: RunOptions,
+  machines: ClusterMachines,
+  wanted: ReadonlyMap<string, readonly ProbeQuestion[]>,
+): Promise<Map<string, ProbeAnswer>> {
+  const asked = desired.cluster.hosts.flatMap((host): [CompiledHost, readonly ProbeQuestion[]][] => {
+    const all = wanted.get(host.address) ?? [];
+    return all.length === 0 ? [] : [[host, all]];
+  });
+  const ask = async ([host, all]: (typeof asked)[number]) => {
+    const { stdout } = await machines.connections.exec(host, probeCommand(all));
+    const answer = parseProbe(all, stdout);
+    // Redact whole lines: half a secret would not be recognised later.
+    const logs = answer.logs.map(({ name, text }) => ({ name, text: redactText(text, secrets) }));
+    return [[host.address, { ...answer, logs }] as const];
+  };
+  return new Map((await Promise.all(asked.map(one => nullOnDeployError(ask(one))))).flatMap(answer => answer ?? []));
+}
+
+/** Replaces the generic hint of a dead or silent node with its diagnosed cause and fix. */
+export const withDiagnosedCauses = (
+  findings: readonly Deviation[],
+  diagnoses: readonly Diagnosis[],
+): readonly Deviation[] =>
+  findings.map(one => {
+    const [host] = one.node?.split('/') ?? [];
+    const found = diagnoses.find(({ node }) => node === one.node || node === host);
+    if (found === undefined || (one.kind !== 'dead' && one.kind !== 'silent')) return one;
+    return { ...one, hint: `${causeText(found)} ${found.todo}` };
+  });

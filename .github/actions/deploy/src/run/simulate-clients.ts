@@ -1,0 +1,97 @@
+import { makeProblem, type Problem } from '../error.ts';
+import { sqlAccountOf } from '../starrocks/login.ts';
+import { WRITE_KINDS, writeCheckTable } from '../starrocks/write-check-tables.ts';
+import { type Step, stoppedNodes } from '../world/step.ts';
+import type { World } from '../world/world.ts';
+import { GRACE_MS, GracePeriod } from './cancellation.ts';
+import { ClientProbes } from './client-probes.ts';
+import type { Fleet } from './contract.ts';
+import type { ClusterMachines } from './fleet.ts';
+import { dropLeftoverTestRows, RowWriter } from './row-writer.ts';
+import type { RunOptions, RunState } from './run-state.ts';
+
+export interface SimulatedClients {
+  /** Absent while no node is changed, and while no FE leads. */
+  probes?: Pick<ClientProbes, 'end'>;
+  /** Absent unless writes are to be checked. */
+  rows?: Pick<RowWriter, 'finish' | 'failure'>;
+}
+
+interface Played {
+  /** The run's fleet, wrapped so that the clients see each operation. */
+  readonly fleet: Fleet;
+  /** Lets the clients prepare for these steps. Returns true if that took time, so the world must be observed again. */
+  readonly before: (steps: readonly Step[]) => Promise<boolean>;
+}
+
+/** Probes the cluster as a client would, unless it is being founded or stopped. */
+export function startSimulatedClients(
+  options: RunOptions,
+  machines: ClusterMachines,
+  clients: SimulatedClients,
+  world: World,
+): Played {
+  const { cluster } = options.desired;
+  const leader = world.cluster.known ? world.cluster.value.leader : null;
+  if (leader === null || options.request.intent === 'stop') return { fleet: machines, before: async () => false };
+  const access = {
+    frontends: machines.live.frontends(),
+    query_port: cluster.fe_ports.query_port,
+    ...sqlAccountOf(cluster, options.password),
+  };
+  const probes = new ClientProbes({ ...access, leader, proxies: machines.live.proxies(world.hosts) });
+  clients.probes = probes;
+  let isBegun = false;
+  const before = async (steps: readonly Step[]): Promise<boolean> => {
+    if (isBegun || stoppedNodes(steps.flatMap(step => step.operations)).size === 0) return false;
+    isBegun = true;
+    if (options.checkWrites !== true) {
+      void dropLeftoverTestRows(access);
+      return false;
+    }
+    // Create the tables before the first stop: StarRocks may refuse to while a BE is down.
+    const rows = new RowWriter({
+      ...access,
+      http_port: cluster.fe_ports.http_port,
+      replicas: cluster.default_replication_num,
+      backends: cluster.hosts.flatMap(host => host.be).length,
+      probes,
+    });
+    clients.rows = rows;
+    await GracePeriod.of(options.signal).within(GRACE_MS.observe, rows.begin());
+    return true;
+  };
+  return { fleet: probes.watch(machines), before };
+}
+
+/** Seconds to wait for rows that are missing. A cluster that the run could not repair may never show them. */
+const ROW_WAIT_SECONDS = { changed: 60, failed: 10 } as const;
+
+export async function stopSimulatedClients(
+  { signal }: Pick<RunOptions, 'signal'>,
+  clients: SimulatedClients,
+  hasFailed: boolean,
+): Promise<Partial<RunState>> {
+  const interruption = clients.probes?.end() ?? null;
+  const measured = interruption && { interruption };
+  if (clients.rows === undefined) return { ...measured };
+  const limit = hasFailed ? ROW_WAIT_SECONDS.failed : ROW_WAIT_SECONDS.changed;
+  const found = await GracePeriod.of(signal).within(GRACE_MS.run, clients.rows.finish(limit * 1000));
+  const rows = found ?? { written: 0, lost: null };
+  const { failure } = clients.rows;
+  const notes =
+    rows.written === 0
+      ? [`No row could be written to check writes: ${failure}.`]
+      : rows.lost === null
+        ? [`The rows could not be read back: ${failure}.`]
+        : [];
+  const problems = rows.lost !== null && rows.lost > 0 ? [rowsLost(rows.lost, rows.written)] : [];
+  return { notes, problems, ...(interruption && { interruption: { ...interruption, rows } }) };
+}
+
+const rowsLost = (lost: number, written: number): Problem =>
+  makeProblem({
+    code: 'E_ROWS_LOST',
+    message: `${lost} of ${written} rows are gone that StarRocks acknowledged while this run changed nodes.`,
+    hint: `Check your own tables for lost rows before you go on. The ids that are left are in ${WRITE_KINDS.map(writeCheckTable).join(' and ')}, until the next run that changes a node.`,
+  });

@@ -1,0 +1,183 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { abbreviateList, joinWithAnd, plural } from '#compiler/diagnostics/wording.ts';
+import type { Problem } from '../error.ts';
+import { groupBy } from '../group-by.ts';
+import { countTabletTargets } from '../world/cluster-model.ts';
+import { buildView, type ClusterView, initialRunMemory, isComputeNode } from '../world/cluster-view.ts';
+import { type Step, stoppedNodes } from '../world/step.ts';
+import { tabletsLosingMajority, type UnhealthyTablet } from '../world/unhealthy-tablets.ts';
+import { type Known, unknown, type World } from '../world/world.ts';
+import type { RunPolicy } from './contract.ts';
+
+interface Options extends Pick<RunPolicy, 'onProgress'> {
+  readonly tablets: (leader: string) => Promise<Known<readonly UnhealthyTablet[]>>;
+  /** Returns why StarRocks does not copy tablets, in its own words; null if it does not say. */
+  readonly cloneError: (leader: string) => Promise<string | null>;
+  /** How long a stop may wait without any further tablet becoming healthy. */
+  readonly limitMs: number;
+  readonly pollMs?: number;
+  /** How long a description is repeated before the leader is asked for a new one. */
+  readonly describeEveryMs?: number;
+}
+
+const TABLES_SHOWN = 2;
+
+/** Looks at single tablets while a run waits for them. The planner knows only how many are unhealthy. */
+export class TabletWatch {
+  readonly #options: Options;
+  #last: { readonly at: number; readonly tablets: readonly UnhealthyTablet[]; readonly text: string } | null = null;
+  #held: { readonly since: number; readonly fewest: number } | null = null;
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  /**
+   * Returns `shop.orders lags by 12 versions (shrinking)` or `shop.orders waits for new replicas`; '' if the leader
+   * does not answer.
+   */
+  async describe(v: ClusterView): Promise<string> {
+    const { describeEveryMs = 5000 } = this.#options;
+    if (this.#last === null || performance.now() - this.#last.at >= describeEveryMs) {
+      const found = await this.#read(v);
+      this.#remember(found.known ? found.value : []);
+    }
+    return this.#last?.text ?? '';
+  }
+
+  /** Adds the state of the tablets, and advice, to the problem of a wait for them. */
+  async explain(problem: Problem, v: ClusterView): Promise<Problem> {
+    const { tablets = [], text = '' } = this.#last ?? {};
+    const error = v.rows?.leader == null ? null : await this.#options.cloneError(v.rows.leader);
+    const lagging = [...new Set(tablets.filter(one => one.versions_behind > 0).map(({ table }) => table))];
+    const help =
+      lagging.length > 0
+        ? `New writes can leave a repaired replica behind again. Pause the loads into ${abbreviateList(lagging, TABLES_SHOWN)} until \`SHOW PROC '/statistic'\` shows no unhealthy tablet, then deploy again.`
+        : problem.hint;
+    return {
+      ...problem,
+      message: text === '' ? problem.message : `${problem.message} Of the tables, ${text}.`,
+      hint: error === null ? help : `StarRocks' tablet scheduler says: "${error}". ${help}`,
+    };
+  }
+
+  /**
+   * Delays steps that would cost a tablet the majority of its replicas, even a tablet that was unhealthy before this
+   * run.
+   * @returns true if it has waited, because the cluster may have changed; a problem if the steps may not begin
+   */
+  readonly before = async (steps: readonly Step[], v: ClusterView): Promise<boolean | Problem> => {
+    const { onProgress, limitMs, pollMs = 1000 } = this.#options;
+    const keys = [
+      ...new Set(
+        steps.flatMap(({ gates }) => gates.flatMap(gate => (gate.kind === 'replicas-without' ? gate.nodes : []))),
+      ),
+    ];
+    if (keys.length === 0) return false;
+    const found = v.desired.allow_outage || (v.rows?.unhealthy_tablets ?? 0) === 0 ? null : await this.#read(v);
+    const losing = found?.known === true ? tabletsLosingMajority(v, keys, found.value) : [];
+    if (found?.known !== false && losing.length === 0) {
+      this.#held = null;
+      this.#last = null;
+      return false;
+    }
+    const count = found?.known === true ? losing.length : Number.POSITIVE_INFINITY;
+    if (this.#held === null || count < this.#held.fewest) this.#held = { since: performance.now(), fewest: count };
+    this.#remember(losing);
+    const why =
+      found?.known === false
+        ? `the leader has not shown the unhealthy tablets (${found.reason})`
+        : `${plural(count, 'tablet')} would lose the majority of their replicas`;
+    if (performance.now() - this.#held.since >= limitMs) return this.explain(notStopped(keys, why, limitMs / 1000), v);
+    onProgress({
+      host: null,
+      service: null,
+      doing: `waiting until ${joinWithAnd(keys)} may stop: ${this.#last?.text || why}`,
+    });
+    await sleep(pollMs);
+    return true;
+  };
+
+  async #read({ rows }: ClusterView): Promise<Known<readonly UnhealthyTablet[]>> {
+    return rows?.leader == null ? unknown('no leader answers') : this.#options.tablets(rows.leader);
+  }
+
+  #remember(tablets: readonly UnhealthyTablet[]): void {
+    this.#last = { at: performance.now(), tablets, text: lagText(tablets, this.#last?.tablets ?? []) };
+  }
+}
+
+/** By table: the most versions that one of its replicas lacks. */
+const lagsOf = (tablets: readonly UnhealthyTablet[]): ReadonlyMap<string, number> =>
+  new Map(
+    [...groupBy(tablets, ({ table }) => table)].map(([table, its]) => [
+      table,
+      its.reduce((most, one) => Math.max(most, one.versions_behind), 0),
+    ]),
+  );
+
+function lagText(now: readonly UnhealthyTablet[], before: readonly UnhealthyTablet[]): string {
+  const earlier = lagsOf(before);
+  const tables = [...lagsOf(now)].sort(([, a], [, b]) => b - a);
+  const clauses = tables.map(([table, lag]) => {
+    if (lag === 0) return `${table} waits for new replicas`;
+    const was = earlier.get(table) || null;
+    const trend = was === null ? '' : ` (${lag < was ? 'shrinking' : lag > was ? 'growing' : 'unchanged'})`;
+    return `${table} lags by ${plural(lag, 'version')}${trend}`;
+  });
+  return abbreviateList(clauses, TABLES_SHOWN);
+}
+
+const notStopped = (keys: readonly string[], why: string, seconds: number): Problem => ({
+  code: 'E_NOT_READY',
+  host: null,
+  step: 'wait',
+  message: `Timed out after ${seconds} s waiting until ${joinWithAnd(keys)} may stop: ${why}.`,
+  hint: 'Give these tables as many working BEs as they have replicas, or write `allow_outage: true` into cluster.yaml if their writes may fail for now.',
+});
+
+interface RepairWaitOptions extends Pick<RunPolicy, 'onProgress' | 'signal' | 'tablets'> {
+  readonly steps: readonly Step[];
+  readonly observe: (before: World) => Promise<World>;
+  /** If StarRocks repairs no tablet for this long, the remaining ones count as permanently unhealthy. */
+  readonly patienceMs?: number;
+  readonly pollMs?: number;
+}
+
+/**
+ * If the run will stop BEs, waits while StarRocks repairs tablets. Another run may have just restarted a BE, and this
+ * run would otherwise treat the tablets that still lack a replica as permanently unhealthy.
+ * @returns the world after the wait
+ */
+export async function waitForTabletRepairs(v: ClusterView, options: RepairWaitOptions): Promise<World> {
+  const { steps, observe, onProgress, signal, tablets, patienceMs = 60_000, pollMs = 2000 } = options;
+  const stops = stoppedNodes(steps.flatMap(step => step.operations));
+  if (!v.backends.some(node => stops.has(node.key) && !isComputeNode(node))) return v.world;
+  let { world } = v;
+  let left = repairable(v);
+  // Loads make tablets unhealthy for a moment, so the number goes up and down.
+  let fewest = left;
+  for (let since = performance.now(); left > 0 && performance.now() - since < patienceMs && !signal.aborted; ) {
+    const lag = (await tablets?.describe(v)) ?? '';
+    onProgress({
+      host: null,
+      service: null,
+      doing: `waiting while StarRocks repairs ${plural(left, 'tablet')}${lag && `: ${lag}`}`,
+    });
+    await sleep(pollMs);
+    world = await observe(world);
+    left = repairable(buildView({ ...v, world, memory: initialRunMemory(world) }));
+    if (left < fewest) since = performance.now();
+    fewest = Math.min(fewest, left);
+  }
+  return world;
+}
+
+/** Number of unhealthy tablets that StarRocks can repair now. */
+function repairable({ desired, memory, rows, frontends }: ClusterView): number {
+  // Repair is off during a release change, and the number from before the change is saved on the FE machines.
+  const isHeld = frontends.some(node => node.machine?.fe.state.unhealthy !== undefined);
+  const isShort =
+    countTabletTargets(rows?.backends ?? []) < desired.default_replication_num || (memory.dead_before?.size ?? 0) > 0;
+  return isHeld || isShort ? 0 : (memory.unhealthy_before ?? 0);
+}

@@ -1,0 +1,11 @@
+/** Advice for an SSH server that forwards no ports: a sentence without its full stop. */
+export const ALLOW_FORWARDING_HINT =
+  'Set `AllowTcpForwarding local` in its sshd_config, or in a `Match` block there, remove any PermitOpen that forbids it, and reload sshd';
+
+/** Returns true if a stream failed because nothing listens on the port, and not because the machine is unreachable. */
+export function isPortClosed(error: unknown): boolean {
+  if (typeof error !== 'object' || error === null) return false;
+  const { reason, code } = error as { readonly reason?: unknown; readonly code?: unknown };
+  // sshd gives reason 2 if nothing accepted the connection, and reason 1 if it refuses to forward.
+  return reason === 2 || code === 'ECONNREFUSED' || /connection refused/i.test(String(error));
+}

@@ -1,0 +1,15 @@
+/**
+ * Quotes any text as one word for a POSIX shell or fish. No other code makes shell text from values.
+ * @throws if the text contains NUL, which no argument can hold
+ */
+export function shellQuote(text: string): string {
+  if (text.includes('\0')) throw new Error('NUL cannot be part of a command line');
+  // fish reads two backslashes between single quotes as one, so backslashes go outside of them, as quotes do.
+  return `'${text.replace(/['\\]/g, "'\\$&'")}'`;
+}
+
+/**
+ * Removes comments, empty lines and indentation from a shell script. Some SSH servers accept no command above 35000
+ * bytes, and a session sends two scripts in one. So no text in a script may need the blanks at the beginning of a line.
+ */
+export const minifyScript = (text: string): string => text.replace(/^[ \t]*(#.*)?\n/gm, '').replace(/^[ \t]+/gm, '');

@@ -1,0 +1,136 @@
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { rowStartTime } from '../world/cluster-view.ts';
+import { isRestartUnreported } from '../world/liveness.ts';
+import { formerAddress } from '../world/moved-machines.ts';
+import { declaredEndpoint, placementsOf } from '../world/placement.ts';
+import { rowEndpoint } from '../world/rows.ts';
+import {
+  type BackendRow,
+  type ClusterRows,
+  containerAt,
+  type FrontendRow,
+  machineAt,
+  type World,
+} from '../world/world.ts';
+import type { Deviation } from './deviation.ts';
+
+/** A column whose change shows that somebody touched the node, and its value. */
+type Trait = readonly [name: string, value: string | null];
+
+interface RowSnapshot {
+  readonly key: string;
+  /** `address:port` */
+  readonly place: string;
+  readonly alive: boolean;
+  readonly start: string | null;
+  readonly traits: readonly Trait[];
+}
+
+/**
+ * Returns a finding for each node whose row changed although no step named it. An election does not count: roles move,
+ * and an FE that loses the leadership exits and restarts (seen on a real FE).
+ */
+export function unexpectedRowChanges(
+  declared: readonly CompiledHost[],
+  before: World,
+  after: ClusterRows,
+  named: ReadonlySet<string>,
+): Deviation[] {
+  if (!before.cluster.known) return [];
+  const led = after.led ?? [];
+  const restarting = new Set(led.length > 1 ? led : []);
+  const now = new Map(nodes(declared, after, restarting).map(node => [node.key, node]));
+  // A BE keeps its id when a step gives it the new address of its machine.
+  const moved = new Set([...now.values()].flatMap(node => (named.has(node.key) ? (idOf(node) ?? []) : [])));
+  // A later step may drop the BE's old row, if its storage is gone.
+  const former = formerPlaces(declared, before, named);
+  return nodes(declared, before.cluster.value, restarting)
+    .filter(node => !former.has(node.place))
+    .filter(node => !named.has(node.key) && !moved.has(idOf(node) ?? '') && !startedBefore(node, before))
+    .flatMap(node => {
+      const differing = differences(node, now.get(node.key));
+      if (differing.length === 0) return [];
+      const text = (at: 1 | 2) => differing.map(([name, ...values]) => `${name} ${values[at - 1]}`).join(', ');
+      return [
+        {
+          kind: 'changed-although-not-named',
+          severity: 'error',
+          node: node.key,
+          expected: text(1),
+          found: text(2),
+          hint: 'No step touched this node: check who else works on the cluster, and read its log.',
+        } satisfies Deviation,
+      ];
+    });
+}
+
+/** Returns `address:port` that the named nodes had, if their machines have other addresses now. */
+function formerPlaces(declared: readonly CompiledHost[], { hosts }: World, named: ReadonlySet<string>): Set<string> {
+  const places = placementsOf(declared).all.filter(({ key }) => named.has(key));
+  return new Set(
+    places.flatMap(place => {
+      const address = formerAddress({ ...place, machine: machineAt(hosts, place.host.address) ?? null });
+      return address === null ? [] : [declaredEndpoint({ ...place, host: { ...place.host, address } })];
+    }),
+  );
+}
+
+/** The BackendId; undefined for an FE. */
+const idOf = ({ traits }: RowSnapshot): string | null | undefined => traits.find(([name]) => name === 'BackendId')?.[1];
+
+/** Whether an earlier, killed run restarted the node, and the leader had not noticed when this run began. */
+function startedBefore({ key, start }: RowSnapshot, { hosts }: World): boolean {
+  const container = containerAt(hosts, key);
+  return container !== undefined && isRestartUnreported(container.started_at, start);
+}
+
+function differences(was: RowSnapshot, is: RowSnapshot | undefined): (readonly [string, string, string])[] {
+  if (is === undefined) return [['row', 'present', 'gone']];
+  // A node that was down may recover on its own, and then its whole row changes.
+  if (!was.alive) return [];
+  return was.traits.flatMap(([name, value], at) => {
+    const found = is.traits[at]?.[1] ?? null;
+    return found === value ? [] : [[name, value ?? 'NULL', found ?? 'NULL'] as const];
+  });
+}
+
+/**
+ * The key is that of the declared node, or `address:port` for a node that was never declared.
+ * @param restarting hosts whose FEs may have restarted after an election
+ */
+function nodes(declared: readonly CompiledHost[], rows: ClusterRows, restarting: ReadonlySet<string>): RowSnapshot[] {
+  const keys = new Map(placementsOf(declared).all.map(place => [declaredEndpoint(place), place.key]));
+  const seen = (row: FrontendRow | BackendRow, traits: readonly Trait[]): RowSnapshot => ({
+    key: keys.get(rowEndpoint(row)) ?? rowEndpoint(row),
+    place: rowEndpoint(row),
+    alive: row.alive,
+    start: rowStartTime(row),
+    traits,
+  });
+  return [
+    ...rows.frontends.map(row => seen(row, frontendTraits(row, restarting.has(row.host)))),
+    ...rows.backends.map(row => seen(row, backendTraits(row))),
+  ];
+}
+
+const frontendTraits = (row: FrontendRow, restarting: boolean): Trait[] => [
+  ['Alive', String(row.alive)],
+  ['Name', row.name],
+  ['EditLogPort', String(row.edit_log_port)],
+  ['QueryPort', String(row.query_port)],
+  ['Role', row.role === 'LEADER' ? 'FOLLOWER' : row.role],
+  ...(restarting ? [] : [['StartTime', row.start_time] as const]),
+  ['Version', row.version],
+];
+
+const backendTraits = (row: BackendRow): Trait[] => [
+  ['Alive', String(row.alive)],
+  ['BackendId', row.id],
+  ['BePort', String(row.be_port)],
+  ['HttpPort', String(row.http_port)],
+  ['BrpcPort', String(row.brpc_port)],
+  ['SystemDecommissioned', String(row.system_decommissioned)],
+  ['LastStartTime', row.last_start_time],
+  ['Location', row.location],
+  ['Version', row.version],
+];

@@ -1,0 +1,134 @@
+import { hostPort } from '#compiler/contract/address.ts';
+import type { BeIndex, ClusterJson } from '#compiler/contract/cluster-json.ts';
+import {
+  type BackendRow,
+  type ClusterRows,
+  type FeData,
+  type FrontendRow,
+  isBackendAt,
+  known,
+  type ObservedMachine,
+  unknown,
+  type World,
+} from './world.ts';
+
+export const EMPTY_FE_DATA: FeData = {
+  meta: 'empty',
+  image: null,
+  cluster_id: null,
+  state: { member: null, joining: false, founding: false, refused: false, peers: [], switches: null },
+};
+
+/** A machine that this tool never touched and that has everything a deploy needs; `memory` is in bytes. */
+export const freshMachine = (memory: number): ObservedMachine => ({
+  clock_skew_ms: 0,
+  docker: known({ engine: '28', compose: '2.26' }),
+  marker: null,
+  files: {},
+  staged: [],
+  containers: [],
+  by_hand: [],
+  strangers: [],
+  vacant: [],
+  fe: EMPTY_FE_DATA,
+  be: {},
+  listeners: [],
+  disks: [],
+  memory,
+  images: {},
+  lock: null,
+});
+
+/** Fresh machines that all answer, and no cluster; `memory` is in bytes for each machine. */
+export const freshWorld = (desired: ClusterJson, memory = Number.POSITIVE_INFINITY): World => ({
+  hosts: Object.fromEntries(desired.hosts.map(host => [host.address, known(freshMachine(memory))])),
+  cluster: unknown('no FE answers'),
+  leaving: [],
+  answers: {},
+  switches: {},
+});
+
+/** The row of an FE that was just added and has sent no heartbeat yet. */
+export const newFrontendRow = (
+  host: string,
+  port: number,
+  role: FrontendRow['role'],
+  clusterId: string,
+): FrontendRow => ({
+  name: `${host}_${port}`,
+  host,
+  edit_log_port: port,
+  query_port: 0,
+  role,
+  cluster_id: clusterId,
+  join: false,
+  alive: false,
+  replayed_journal_id: 0,
+  last_heartbeat: null,
+  err_msg: '',
+  start_time: null,
+  version: null,
+  raw: {},
+});
+
+export const newBackendRow = (host: string, port: number, index: BeIndex = 0): BackendRow => ({
+  ...(index === 'cn' && { computes: true }),
+  id: hostPort(host, port),
+  host,
+  heartbeat_port: port,
+  be_port: -1,
+  http_port: -1,
+  brpc_port: -1,
+  last_start_time: null,
+  last_heartbeat: null,
+  alive: false,
+  system_decommissioned: false,
+  cluster_decommissioned: false,
+  tablet_num: 0,
+  err_msg: '',
+  version: null,
+  location: '',
+  raw: {},
+});
+
+/** Changes a machine in the world. A machine that did not answer stays unknown. */
+export function updateMachine(
+  world: World,
+  address: string,
+  change: (machine: ObservedMachine) => ObservedMachine,
+): World {
+  const answer = world.hosts[address];
+  if (answer?.known !== true) return world;
+  return { ...world, hosts: { ...world.hosts, [address]: known(change(answer.value)) } };
+}
+
+export const updateFeData = (machine: ObservedMachine, change: (fe: FeData) => FeData): ObservedMachine => ({
+  ...machine,
+  fe: change(machine.fe),
+});
+
+/** Changes the rows of the leader. Without a leader, the world stays as it is. */
+export function updateRows(world: World, change: (rows: ClusterRows) => Partial<ClusterRows>): World {
+  if (!world.cluster.known) return world;
+  const { value } = world.cluster;
+  return { ...world, cluster: known({ ...value, ...change(value) }) };
+}
+
+export const updateBackendRow = (
+  world: World,
+  node: Parameters<typeof isBackendAt>[1],
+  change: Partial<BackendRow>,
+): World =>
+  updateRows(world, rows => ({
+    backends: rows.backends.map(row => (isBackendAt(row, node) ? { ...row, ...change } : row)),
+  }));
+
+/** Returns the world in which the FE on `host` leads, and the former leader is a follower. */
+export function withNewLeader(world: World, host: string): World {
+  const role = (row: FrontendRow) =>
+    row.host === host ? ('LEADER' as const) : row.role === 'LEADER' ? ('FOLLOWER' as const) : row.role;
+  return updateRows(world, ({ frontends }) => ({
+    leader: host,
+    frontends: frontends.map(row => ({ ...row, role: role(row) })),
+  }));
+}

@@ -1,0 +1,402 @@
+import type { BeService, ClusterJson, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { releaseOfImage } from '#compiler/releases/compare.ts';
+import { newBackendRow, newFrontendRow, updateFeData } from './build-world.ts';
+import { rowsAfterFounding } from './by-sql/table.ts';
+import { majority } from './gates.ts';
+import { withStoppedContainer } from './machine-operations.ts';
+import { backendPlacementOf, placementsOf } from './placement.ts';
+import { isVoter, leaderRow } from './rows.ts';
+import {
+  type BackendRow,
+  type BlacklistEntry,
+  type Container,
+  type FeData,
+  type FrontendRow,
+  hasMetadataOfDroppedFe,
+  isBackendAt,
+  type Known,
+  known,
+  type MachinesByAddress,
+  nodeAnswers,
+  nodeKey,
+  type ObservedMachine,
+  reachedMachines,
+  type UpgradeSwitches,
+  unknown,
+  type World,
+} from './world.ts';
+
+/** StarRocks' own default values. */
+const DEFAULT_SWITCHES: UpgradeSwitches = {
+  tablet_sched_max_scheduling_tablets: '10000',
+  tablet_sched_max_balancing_tablets: '500',
+  tablet_sched_disable_balance: 'false',
+  tablet_sched_disable_colocate_balance: 'false',
+  metadata_ignore_unknown_operation_type: 'false',
+};
+
+/** Returns the world after everything that running processes do on their own: found, elect, join, send heartbeats. */
+export function afterHeartbeats(desired: ClusterJson, world: World): World {
+  const seen = reachedMachines(world.hosts);
+  const machines = withoutCrashing(desired, seen, world.answers);
+  const cluster = withSelfRegisteredNodes(desired, electLeader(desired, world, machines), machines);
+  const [declared, leaving] = [placementsOf(desired.hosts), placementsOf(world.leaving)];
+  /** Whether each node answers. */
+  const answering = new Map<string, boolean>();
+  for (const { host, service, key } of [...leaving.all, ...declared.all]) {
+    const machine = machines.get(host.address);
+    // A stopped container does not answer, even if its node has no row.
+    if (machine !== undefined && !isRunning(machine, service.name)) answering.set(key, false);
+  }
+  for (const { host, service, key } of declared.tools) {
+    const machine = machines.get(host.address);
+    if (machine !== undefined) answering.set(key, isRunning(machine, service.name));
+  }
+  if (!cluster.known) return { ...world, cluster, answers: withAnswers(world.answers, answering) };
+  const { value: rows } = cluster;
+  const switches: Record<string, UpgradeSwitches> = {};
+  const blacklists: Record<string, Known<readonly BlacklistEntry[]>> = {};
+  const heard = mapOrSame(rows.frontends, row => {
+    const here = declared.frontendsOf.get(row.host)?.[0];
+    const node = here ?? leaving.frontendsOf.get(row.host)?.[0];
+    const machine = machines.get(row.host);
+    if (node === undefined || machine === undefined) return row;
+    const alive = isRunning(machine, node.service.name) && !hasMetadataOfDroppedFe(machine.fe, row);
+    answering.set(node.key, alive);
+    if (!alive) return updateOrSame(row, { alive });
+    switches[row.host] = world.switches[row.host] ?? DEFAULT_SWITCHES;
+    blacklists[row.host] = settledBlacklist(world.blacklists?.[row.host]);
+    const version = versionOf(machine, row, node.service, here === undefined ? null : desired.version);
+    return updateOrSame(row, { alive, join: true, last_heartbeat: 'now', start_time: 'now', version });
+  });
+  const fresh = new Map<string, readonly ServiceName[]>();
+  const backends = mapOrSame(rows.backends, row => {
+    const here = backendPlacementOf(declared, row);
+    const node = here ?? backendPlacementOf(leaving, row);
+    const machine = machines.get(row.host);
+    if (node === undefined || machine === undefined) return row;
+    const { name } = node.service;
+    const alive =
+      isRunning(machine, name) || (nodeAnswers(world.answers, node.key) && keepsRunningWithoutData(machine, name));
+    answering.set(node.key, alive);
+    if (!alive) return updateOrSame(row, { alive });
+    if (row.computes !== true && machine.be[name]?.storage !== 'whole' && machine.be[name]?.lost === undefined)
+      fresh.set(row.host, [...(fresh.get(row.host) ?? []), name]);
+    const version = versionOf(machine, row, node.service, here === undefined ? null : desired.version);
+    const reports = row.computes === true ? {} : { reported: 'now' };
+    return updateOrSame(row, { alive, last_heartbeat: 'now', last_start_time: 'now', ...reports, version });
+  });
+  const answers = withAnswers(world.answers, answering);
+  const frontends = withLeader(heard);
+  if (frontends === null) {
+    return { ...world, answers, cluster: unknown('no majority of followers is up') };
+  }
+  const leader = leaderRow(frontends)?.host ?? rows.leader;
+  return {
+    ...world,
+    hosts: {
+      ...world.hosts,
+      ...changedMachines(seen, frontends, fresh, answers, desired.shared_data !== undefined),
+    },
+    cluster: known({
+      ...rows,
+      leader,
+      frontends,
+      backends: withDrainedTablets(desired, backends),
+      // StarRocks makes its own tables as soon as BEs are alive.
+      ...(rows.tablets === 0 && backends.some(row => row.alive && row.computes !== true) && { tablets: null }),
+    }),
+    answers,
+    switches,
+    ...(world.blacklists !== undefined && { blacklists }),
+  };
+}
+
+/** An FE removes its automatic blacklist entries by itself, so only the manual ones remain. */
+const settledBlacklist = (list: Known<readonly BlacklistEntry[]> | undefined): Known<readonly BlacklistEntry[]> =>
+  known(list?.known === true ? list.value.filter(({ automatic }) => !automatic) : []);
+
+/**
+ * Returns the machines with crash-looping nodes marked as stopped, if cluster.yaml has corrected their definition
+ * since: they cannot recover before they get the new one. A node whose release changes must wait for its turn instead.
+ */
+function withoutCrashing(
+  { hosts }: ClusterJson,
+  machines: MachinesByAddress,
+  answers: World['answers'],
+): MachinesByAddress {
+  let found: Map<string, ObservedMachine> | null = null;
+  for (const { host, service, key } of placementsOf(hosts).all) {
+    const machine = (found ?? machines).get(host.address);
+    const container = machine?.containers.find(one => one.service === service.name);
+    if (machine === undefined || container === undefined || container.restarts === 0) continue;
+    const isCorrected = container.digest !== service.digest && container.image === service.image;
+    if (!isCorrected || isHealthyContainer(container) || nodeAnswers(answers, key)) continue;
+    found ??= new Map(machines);
+    found.set(host.address, withStoppedContainer(machine, service.name));
+  }
+  return found ?? machines;
+}
+
+/** Returns the world after a wait. Unhealthy tablets are copied if the scheduler is on and enough BEs can take them. */
+export function afterWait(desired: ClusterJson, world: World): World {
+  const after = afterHeartbeats(desired, world);
+  const rows = after.cluster.known ? after.cluster.value : null;
+  if (rows === null || (rows.unhealthy_tablets ?? 0) === 0) return after;
+  const isOff = after.switches[rows.leader ?? '']?.tablet_sched_max_scheduling_tablets === '0';
+  if (isOff || countTabletTargets(rows.backends) < desired.default_replication_num) return after;
+  return { ...after, cluster: known({ ...rows, unhealthy_tablets: 0 }) };
+}
+
+/** Returns the same array if no element changed, so that results cached for it stay valid. */
+function mapOrSame<T>(all: readonly T[], change: (one: T) => T): readonly T[] {
+  const after = all.map(change);
+  return after.every((one, at) => one === all[at]) ? all : after;
+}
+
+/** Returns the same object if nothing changes, as in most waves of a long plan: a copy would be slow. */
+function updateOrSame<T extends object>(before: T, change: Partial<T>): T {
+  for (const key in change) if (before[key] !== change[key]) return { ...before, ...change };
+  return before;
+}
+
+function withAnswers(before: World['answers'], answering: ReadonlyMap<string, boolean>): World['answers'] {
+  const changed = [...answering].filter(([key, value]) => {
+    const answer = before[key];
+    return !(answer?.known === true && answer.value === value);
+  });
+  if (changed.length === 0) return before;
+  return { ...before, ...Object.fromEntries(changed.map(([key, value]) => [key, known(value)])) };
+}
+
+/**
+ * Adds the rows of nodes that register themselves. The start script of an empty node does that at an FE that it knows,
+ * but only while root needs no password. Otherwise the node waits until the deploy registers it.
+ */
+function withSelfRegisteredNodes(
+  desired: ClusterJson,
+  cluster: World['cluster'],
+  machines: MachinesByAddress,
+): World['cluster'] {
+  if (!cluster.known) return cluster;
+  const { value: rows } = cluster;
+  if (desired.password_env !== null && !rows.root_open) return cluster;
+  const feHere = (address: string): boolean => rows.frontends.some(row => row.host === address);
+  const beHere = (host: string, port: number): boolean => rows.backends.some(row => isBackendAt(row, { host, port }));
+  const heard = (address: string, { fe }: ObservedMachine): boolean =>
+    [desired.master_host, ...fe.state.peers].some(
+      one => one !== address && feHere(one) && isRunning(machines.get(one), 'starrocks-fe'),
+    );
+  const frontends: FrontendRow[] = [];
+  const backends: BackendRow[] = [];
+  for (const { address, fe, be } of desired.hosts) {
+    const machine = machines.get(address);
+    if (machine === undefined) continue;
+    const fresh = fe !== null && machine.fe.meta === 'empty' && !feHere(address) && isRunning(machine, fe.name);
+    if (fresh && heard(address, machine)) {
+      const role = fe.role === 'observer' ? 'OBSERVER' : 'FOLLOWER';
+      frontends.push(newFrontendRow(address, fe.ports.edit_log_port, role, rows.frontends[0]?.cluster_id ?? ''));
+    }
+    for (const { name, index, ports } of be) {
+      if (index === 'cn') continue;
+      const port = ports.heartbeat_service_port;
+      const storage = machine.be[name];
+      if (storage?.storage !== 'empty' || storage.member !== null || beHere(address, port)) continue;
+      const asks = isRunning(machine, 'starrocks-fe') || heard(address, machine);
+      if (isRunning(machine, name) && asks) backends.push(newBackendRow(address, port));
+    }
+  }
+  if (frontends.length + backends.length === 0) return cluster;
+  const all = { frontends: [...rows.frontends, ...frontends], backends: [...rows.backends, ...backends] };
+  return known({ ...rows, ...all });
+}
+
+/**
+ * The release that a node reports with its heartbeat.
+ * @param wanted release of the declared image, whose tag may not show it; null for a node that leaves
+ */
+function versionOf(
+  machine: ObservedMachine | undefined,
+  row: FrontendRow | BackendRow,
+  service: FeService | BeService,
+  wanted: string | null,
+): string | null {
+  const image = machine?.containers.find(one => one.service === service.name)?.image;
+  if (image === undefined) return row.version;
+  return wanted !== null && image === service.image ? wanted : (releaseOfImage(image) ?? row.version);
+}
+
+/**
+ * Returns the machines that change with heartbeats: containers that answer become healthy, and members save the cluster id.
+ * @param fresh BEs with their first heartbeat, by host
+ */
+function changedMachines(
+  machines: MachinesByAddress,
+  rows: readonly FrontendRow[],
+  fresh: ReadonlyMap<string, readonly ServiceName[]>,
+  answers: World['answers'],
+  isShared: boolean,
+): World['hosts'] {
+  const changed: Record<string, World['hosts'][string]> = {};
+  const joined = new Map(rows.filter(row => row.join && row.alive).map(row => [row.host, row]));
+  for (const [address, before] of machines) {
+    const healthy = withHealthyContainers(before, address, answers);
+    const row = joined.get(address);
+    const member = row === undefined ? healthy : withMembership(healthy, row, isShared);
+    const heard = fresh.get(address);
+    const machine = heard === undefined ? member : withStorage(member, heard, rows[0]?.cluster_id ?? '');
+    if (machine !== before) changed[address] = known(machine);
+  }
+  return changed;
+}
+
+/** Returns the machine with the containers of all answering nodes marked healthy. */
+export function withHealthyContainers(
+  machine: ObservedMachine,
+  address: string,
+  answers: World['answers'],
+): ObservedMachine {
+  if (machine.containers.every(one => isHealthyContainer(one) || !nodeAnswers(answers, nodeKey(address, one.service))))
+    return machine;
+  const containers = machine.containers.map(
+    (one): Container =>
+      nodeAnswers(answers, nodeKey(address, one.service))
+        ? { ...one, ...(one.state === 'restarting' && { state: 'running' }), health: 'healthy' }
+        : one,
+  );
+  return { ...machine, containers };
+}
+
+const isHealthyContainer = ({ state, health }: Container): boolean => state !== 'restarting' && health === 'healthy';
+
+function withMembership(machine: ObservedMachine, row: FrontendRow, isShared: boolean): ObservedMachine {
+  const { cluster_id: id, name, role } = row;
+  const { fe } = machine;
+  if (fe.meta === 'whole' && fe.cluster_id === id && fe.state.member === id) {
+    if (!fe.state.joining && !fe.state.founding) return machine;
+  }
+  return updateFeData(machine, there => ({
+    ...there,
+    meta: 'whole',
+    cluster_id: id,
+    ...(isShared && { shared_data: true }),
+    name,
+    role: role === 'OBSERVER' ? 'OBSERVER' : 'FOLLOWER',
+    state: { ...there.state, member: id, joining: false, founding: false, refused: false },
+  }));
+}
+
+/** The first heartbeat writes the cluster id into a BE's storage. */
+function withStorage(machine: ObservedMachine, names: readonly ServiceName[], id: string): ObservedMachine {
+  const whole = names.map(name => [name, { storage: 'whole', cluster_id: id, member: id }] as const);
+  return { ...machine, be: { ...machine.be, ...Object.fromEntries(whole) } };
+}
+
+/** Elects another follower if the leader is down; null without a majority, because then no FE leads (seen). */
+function withLeader(rows: readonly FrontendRow[]): readonly FrontendRow[] | null {
+  const leader = leaderRow(rows);
+  const voters = rows.filter(isVoter);
+  const alive = voters.filter(row => row.alive && row.join);
+  const [next] = alive;
+  if (alive.length < majority(voters.length)) return null;
+  if (leader === undefined || leader.alive || next === undefined) return rows;
+  const roles = new Map<FrontendRow, FrontendRow['role']>([
+    [leader, 'FOLLOWER'],
+    [next, 'LEADER'],
+  ]);
+  return rows.map(row => ({ ...row, role: roles.get(row) ?? row.role }));
+}
+
+/** Number of BEs that can take tablets. */
+export const countTabletTargets = (rows: readonly BackendRow[]): number =>
+  rows.filter(row => row.alive && !row.system_decommissioned && row.computes !== true).length;
+
+/** Tablets leave decommissioned BEs if enough other BEs can take them. */
+function withDrainedTablets(desired: ClusterJson, rows: readonly BackendRow[]): readonly BackendRow[] {
+  if (!rows.some(row => row.system_decommissioned && row.tablet_num !== 0)) return rows;
+  if (countTabletTargets(rows) < desired.default_replication_num) return rows;
+  return rows.map(row => (row.system_decommissioned ? { ...row, tablet_num: 0 } : row));
+}
+
+const isRunning = (machine: ObservedMachine | undefined, service: string): boolean =>
+  machine !== undefined &&
+  !(service === 'starrocks-fe' && machine.fe.state.refused) &&
+  (machine.containers.some(one => one.service === service && canRun(machine, one)) ||
+    machine.by_hand.some(one => one.service === service && canRun(machine, one)));
+
+/** A BE notices lost data only when it starts, so a process that is past its start keeps running without the data. */
+const keepsRunningWithoutData = ({ containers }: ObservedMachine, name: string): boolean =>
+  containers.some(({ service, state, health }) => service === name && state === 'running' && health !== 'starting');
+
+/** Docker restarts a container until it runs, unless the start script refuses to start a member without its data. */
+function canRun({ be }: ObservedMachine, { service, state }: Pick<Container, 'service' | 'state'>): boolean {
+  const data = be[service as ServiceName];
+  if (data?.lost !== undefined) return false;
+  if (state !== 'restarting') return state === 'running';
+  return data?.storage !== 'empty' || data.member === null;
+}
+
+/** A leader needs a majority of the followers with metadata. If no FE has metadata, the founding FE leads alone. */
+function electLeader(desired: ClusterJson, { cluster }: World, machines: MachinesByAddress): World['cluster'] {
+  if (cluster.known) return cluster;
+  const fes = desired.hosts.flatMap(host => (host.fe === null ? [] : [{ host, fe: host.fe }]));
+  const feData = (address: string): FeData | undefined => machines.get(address)?.fe;
+  const met = new Set(fes.flatMap(({ host }) => feData(host.address)?.state.peers ?? []));
+  // An unreachable machine still counts as a member if another FE has met it.
+  const members = fes.filter(({ host: { address } }) =>
+    machines.has(address) ? feData(address)?.meta === 'whole' : met.has(address),
+  );
+  const founds = members.length === 0 && isRunning(machines.get(desired.master_host), 'starrocks-fe');
+  const electing = founds ? fes.filter(({ host }) => host.address === desired.master_host) : members;
+  // An FE has the role in its metadata, even if cluster.yaml declares another one.
+  const observes = ({ host, fe }: (typeof fes)[number]): boolean =>
+    (feData(host.address)?.role ?? fe.role.toUpperCase()) === 'OBSERVER';
+  const voters = electing.filter(one => !observes(one));
+  const running = voters.filter(({ host }) => isRunning(machines.get(host.address), 'starrocks-fe'));
+  const leader = running[0]?.host.address;
+  if (leader === undefined || running.length < majority(voters.length)) return cluster;
+  const id = feData(leader)?.cluster_id ?? 'new';
+  const frontends = electing.map((one): FrontendRow => {
+    const { host, fe } = one;
+    const role = observes(one) ? 'OBSERVER' : host.address === leader ? 'LEADER' : 'FOLLOWER';
+    const row = newFrontendRow(host.address, fe.ports.edit_log_port, role, id);
+    const version = versionOf(machines.get(host.address), row, fe, desired.version);
+    const name = feData(host.address)?.name ?? row.name;
+    return { ...row, name, version, last_heartbeat: 'now', join: true };
+  });
+  return known({
+    asked: leader,
+    leader,
+    frontends,
+    backends: knownBackends(desired, machines),
+    unhealthy_tablets: 0,
+    tablets: founds ? 0 : null,
+    root_open: false,
+    user_missing: false,
+    ...(founds && rowsAfterFounding(desired)),
+  });
+}
+
+/**
+ * Returns the rows of the BEs that were members before a full stop, as their machines record it. BEs on unreachable
+ * machines count as members.
+ */
+function knownBackends(desired: ClusterJson, machines: MachinesByAddress): BackendRow[] {
+  return desired.hosts.flatMap(host => {
+    const machine = machines.get(host.address);
+    return host.be
+      .filter(be => machine === undefined || wasMember(machine, be))
+      .map((be): BackendRow => {
+        const row = newBackendRow(host.address, be.ports.heartbeat_service_port, be.index);
+        const version = versionOf(machine, row, be, desired.version);
+        return { ...row, version, last_heartbeat: 'now', location: host.location ?? '' };
+      });
+  });
+}
+
+/** A compute node keeps no record of its membership, so it counts as registered if it has a container. */
+function wasMember({ be, containers }: ObservedMachine, { name, index }: BeService): boolean {
+  if (index === 'cn') return containers.some(({ service }) => service === name);
+  const data = be[name];
+  return data?.storage === 'whole' || (data?.member ?? null) !== null;
+}

@@ -1,0 +1,121 @@
+import { parseDocument } from 'yaml';
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { holdsSecret } from '#compiler/rules/secret-detection.ts';
+import { parseCompiledConf } from './conf-values.ts';
+import { liveSettingChanges } from './live-changes.ts';
+import { nodeServicesOf } from './placement.ts';
+import { nodeKey } from './world.ts';
+
+/** Whether the file has lines `key = value`. */
+export const isKeyValueFile = (path: string): boolean => /\.(conf|env)$/.test(path);
+
+/** Longer values, such as JVM options, would hide the other changes. */
+const LONGEST = 60;
+
+const SHOWN = 3;
+
+/**
+ * Names the settings that differ between two versions of a conf file or env file: `qe_max_connection 4096 → 4097`.
+ * @returns '' if no setting differs
+ */
+export const describeSettingChanges = (before: string, after: string): string =>
+  describeValueChanges(parseCompiledConf(before, {}), parseCompiledConf(after, {}));
+
+/** Like `describeSettingChanges`, for a machine's file. If only some lines need a restart, it says which. */
+export function describeFileChanges(path: string, release: string, before: string, after: string): string {
+  const node = path.endsWith('/fe.conf') ? 'fe' : 'be';
+  const live = path.endsWith('.conf') ? liveSettingChanges(node, release, { before, after, changing: [] }) : {};
+  const [free, costly] = [true, false].map(isLive => {
+    const part = (text: string) =>
+      new Map([...parseCompiledConf(text, {})].filter(([name]) => name in live === isLive));
+    return describeValueChanges(part(before), part(after));
+  });
+  return free && costly
+    ? `${costly} needs the restart, and ${free} comes with it`
+    : describeSettingChanges(before, after);
+}
+
+/** Names the values that differ between two maps, such as `qe_max_connection 4096 → 4097`; '' if none does. */
+function describeValueChanges(was: ReadonlyMap<string, string>, is: ReadonlyMap<string, string>): string {
+  const names = [...new Set([...was.keys(), ...is.keys()])].filter(name => was.get(name) !== is.get(name));
+  const more = names.length > SHOWN ? ` and ${names.length - SHOWN} more settings` : '';
+  const shown = names.slice(0, SHOWN).map(name => changeOf(name, was.get(name), is.get(name)));
+  return `${shown.join(', ')}${more}`;
+}
+
+function changeOf(name: string, was: string | undefined, is: string | undefined): string {
+  const values = [was ?? '', is ?? ''];
+  if (values.some(value => holdsSecret(name, value)) || values.join('').length > LONGEST) return `another ${name}`;
+  if (was === undefined) return `${name} = ${is}`;
+  return `${name} ${was} → ${is ?? 'default'}`;
+}
+
+/** The files of a machine from which Compose makes its containers. */
+export const DEFINITION_FILES: readonly string[] = ['docker-compose.yml', '.env'];
+
+/** Returns the text of a machine's file; undefined if there is none or it is not known. */
+type ReadDefinitionFile = (address: string, path: string) => string | undefined;
+
+type Keys = Readonly<Record<string, unknown>>;
+
+/**
+ * Names the values from cluster.yaml that differ in the containers of nodes, by node key: `FLAG true → True`. Nodes are
+ * missing where none differs, or where the old definition is unknown.
+ */
+export function describeDefinitionChanges(
+  hosts: readonly CompiledHost[],
+  { now, wanted }: { readonly now: ReadDefinitionFile; readonly wanted: ReadDefinitionFile },
+): Readonly<Record<string, string>> {
+  // Machines of the same shape have the same Compose file.
+  const parsed = new Map<string, Keys>();
+  const valuesIn = ([compose = '', env = '']: readonly (string | undefined)[], service: string) => {
+    const services = parsed.get(compose) ?? servicesIn(compose);
+    parsed.set(compose, services);
+    return services[service] === undefined
+      ? undefined
+      : valuesOf(keysOf(services[service]), parseCompiledConf(env, {}));
+  };
+  const changes = hosts.flatMap(host => {
+    const before = DEFINITION_FILES.map(path => now(host.address, path));
+    const after = DEFINITION_FILES.map(path => wanted(host.address, path));
+    if (before.every((text, at) => text === after[at])) return [];
+    return nodeServicesOf(host).flatMap(({ name }) => {
+      const [was, is] = [valuesIn(before, name), valuesIn(after, name)];
+      const change = was === undefined || is === undefined ? '' : describeValueChanges(was, is);
+      return change === '' ? [] : [[nodeKey(host.address, name), change] as const];
+    });
+  });
+  return Object.fromEntries(changes);
+}
+
+const keysOf = (value: unknown): Keys => (typeof value === 'object' && value !== null ? (value as Keys) : {});
+
+/** The file on the machine may be damaged. Its services are then unknown. */
+function servicesIn(compose: string): Keys {
+  try {
+    const document = parseDocument(compose);
+    return document.errors.length > 0 ? {} : keysOf(keysOf(document.toJS())['services']);
+  } catch {
+    return {};
+  }
+}
+
+/** Leaves out the image and the memory limit, because a plan describes those separately. */
+function valuesOf(service: Keys, env: ReadonlyMap<string, string>): Map<string, string> {
+  const { environment, ulimits, command, cpuset, cpu_quota, 'x-memory-nodes': memory_nodes } = service;
+  // A definition saved on a machine has the format of `docker compose config`, where this is a mapping.
+  const variables = Array.isArray(environment)
+    ? environment.map(line => String(line).split(/=(.*)/s))
+    : Object.entries(keysOf(environment));
+  const run_as = Array.isArray(command) ? command.find((_, at) => /\/as-user\.sh$/.test(command[at - 1])) : undefined;
+  const limits = Object.entries(keysOf(ulimits)).map(([name, limit]) => [name, keysOf(limit)['hard'] ?? limit]);
+  const filledIn = (value: unknown): string =>
+    String(value).replace(/\$\$|\$\{(\w+)\}/g, (whole, name?: string) =>
+      name === undefined ? '$' : (env.get(name) ?? whole),
+    );
+  return new Map(
+    [...variables, ...Object.entries({ run_as, cpuset, memory_nodes, cpu_quota }), ...limits].flatMap(
+      ([name, value]) => (value === undefined ? [] : [[String(name), filledIn(value)] as const]),
+    ),
+  );
+}

@@ -1,0 +1,172 @@
+import { isNameAddress } from '#compiler/contract/address.ts';
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import {
+  allFrontends,
+  type BeNode,
+  type ClusterNode,
+  type ClusterView,
+  dataFitsCluster,
+  type FeNode,
+  isComputeNode,
+  undeclaredBackendRows,
+} from './cluster-view.ts';
+import { memoize } from './memoize.ts';
+import { backendPlacementOf, isComputeService, placementsOf } from './placement.ts';
+import { nodeKindOfRow, renameHostSql, rowEndpoint } from './rows.ts';
+import { type BackendRow, type ClusterRows, type FrontendRow, IPV4_MAPPED_PREFIX, isBackendAt } from './world.ts';
+
+/** Returns the IP of an address or host name, as a machine of the cluster resolves it; undefined if unknown. */
+const resolvedIpOf = ({ names = {} }: Pick<ClusterRows, 'names'>, address: string): string | undefined =>
+  isNameAddress(address) ? names[address] : address.replace(IPV4_MAPPED_PREFIX, '');
+
+/**
+ * Rewrites the rows of BEs to the addresses that cluster.yaml has for their machines. StarRocks lets people register a
+ * running BE under another name of its machine, and it stays the same BE with the same data. That is not true of an FE,
+ * which starts only in the mode (IP or FQDN) in which it is registered.
+ */
+export function withDeclaredAddresses(rows: ClusterRows, hosts: readonly CompiledHost[]): ClusterRows {
+  const places = placementsOf(hosts);
+  const isTaken = (host: string, port: number) => rows.backends.some(row => isBackendAt(row, { host, port }));
+  const backends = rows.backends.map((row): BackendRow => {
+    const { host: registered, heartbeat_port: port } = row;
+    if (row.computes === true || backendPlacementOf(places, row) !== undefined) return row;
+    const found = places.backends.filter(
+      ({ host, service }) =>
+        !isComputeService(service) &&
+        service.ports.heartbeat_service_port === port &&
+        !isTaken(host.address, port) &&
+        resolvedIpOf(rows, host.address) !== undefined &&
+        resolvedIpOf(rows, host.address) === resolvedIpOf(rows, registered),
+    );
+    const [one, ...more] = found;
+    return one === undefined || more.length > 0 ? row : { ...row, host: one.host.address, registered };
+  });
+  // Two rows that lead to one machine are a mistake that a person has to see.
+  const owners = backends.map(rowEndpoint);
+  return new Set(owners).size === owners.length ? { ...rows, backends } : rows;
+}
+
+type Address = Parameters<typeof isBackendAt>[1];
+
+/** Returns the statement with the name by which StarRocks knows the BE. */
+export function withRegisteredAddress<S extends { readonly kind: string; readonly node?: Address } & Partial<Address>>(
+  statement: S,
+  { backends }: Pick<ClusterRows, 'backends'>,
+): S {
+  const nameOf = (one: Address): string => backends.find(row => isBackendAt(row, one))?.registered ?? one.host;
+  const { node, host, port } = statement;
+  if (node !== undefined) return { ...statement, node: { ...node, host: nameOf(node) } };
+  return host === undefined || port === undefined ? statement : { ...statement, host: nameOf({ host, port }) };
+}
+
+/**
+ * A row with a host name where cluster.yaml has an address. StarRocks' documentation of host names lets people rename
+ * the nodes of a running cluster.
+ */
+export interface RenamedRow {
+  readonly row: FrontendRow | BackendRow;
+  /** The declared nodes that the row may belong to: just one if its name resolves, or if only one node lacks a row. */
+  readonly nodes: readonly ClusterNode[];
+  /** Whether the row cannot be renamed, so that it must be dropped before the node can register by its address. */
+  readonly isReplaced: boolean;
+  readonly message: string;
+  readonly hint: string;
+}
+
+/** Returns the rows of declared nodes that are registered under a host name. */
+export const renamedRows = memoize((v: ClusterView): readonly RenamedRow[] => {
+  const { rows } = v;
+  if (rows === null) return [];
+  const own = new Set<object | null>(allFrontends(v).map(node => node.row));
+  const frontends = rows.frontends
+    .filter(row => usesHostNames(v, row) && !own.has(row))
+    .map(row => ({
+      row,
+      nodes: v.frontends.filter(
+        node => node.service.ports.edit_log_port === row.edit_log_port && mayBeRowOf(v, node, row),
+      ),
+    }));
+  const backends = undeclaredBackendRows(v)
+    .filter(row => usesHostNames(v, row))
+    .map(row => ({
+      row,
+      nodes: v.backends.filter(
+        node =>
+          node.service.ports.heartbeat_service_port === row.heartbeat_port &&
+          isComputeNode(node) === (row.computes === true) &&
+          mayBeRowOf(v, node, row),
+      ),
+    }));
+  const all: readonly Claim[] = [...frontends, ...backends].filter(({ nodes }) => nodes.length > 0);
+  return all.map(claim => {
+    const isCertain =
+      claim.nodes.length === 1 && all.filter(one => one.nodes.some(node => claim.nodes.includes(node))).length === 1;
+    return { ...claim, isReplaced: !mayBeRunning(claim) && !canRename(v, claim.row), ...textOf(v, claim, isCertain) };
+  });
+});
+
+/** Two different addresses can mean the same machine only where host names are in use. */
+const usesHostNames = ({ desired }: ClusterView, { host }: FrontendRow | BackendRow): boolean =>
+  isNameAddress(host) || isNameAddress(desired.master_host);
+
+type Claim = Pick<RenamedRow, 'row' | 'nodes'>;
+
+/** Returns the address of the row's machine: the one in cluster.yaml if exactly one node fits, else the row's own. */
+export const machineAddressOfRow = ({ row, nodes: [first, ...more] }: Claim): string =>
+  first === undefined || more.length > 0 ? row.host : first.host.address;
+
+/** The leader may not reach a node by its name, though it runs. */
+const mayBeRunning = ({ row, nodes }: Claim): boolean => row.alive || nodes.some(node => node.answers === true);
+
+/**
+ * Compares the IPs where the name resolves, as it does on the leader's machine. Otherwise judges by the node's machine.
+ */
+function mayBeRowOf(v: ClusterView, node: FeNode | BeNode, row: FrontendRow | BackendRow): boolean {
+  if (node.row !== null) return false;
+  const address = resolvedIpOf(v.rows ?? {}, row.host);
+  if (address !== undefined) return address === resolvedIpOf(v.rows ?? {}, node.host.address);
+  const { machine, service } = node;
+  if (machine === null) return true;
+  const isThere = node.container !== null || machine.by_hand.some(one => one.service === service.name);
+  return isThere && dataFitsCluster(v, node) && !(row.alive && node.answers === false);
+}
+
+const formOf = ({ host }: FrontendRow | BackendRow): string => (isNameAddress(host) ? 'a name' : 'an address');
+
+/** StarRocks renames neither compute nodes, observers nor BEs of a cluster on object storage: these hold no data of their own. */
+const canRename = ({ desired }: ClusterView, row: FrontendRow | BackendRow): boolean =>
+  'edit_log_port' in row ? row.role !== 'OBSERVER' : row.computes !== true && desired.shared_data === undefined;
+
+function textOf(v: ClusterView, claim: Claim, isCertain: boolean): Pick<RenamedRow, 'message' | 'hint'> {
+  const { row, nodes } = claim;
+  const hosts = nodes.map(node => node.host.address).join(' or ');
+  if (isCertain) {
+    const message = `The ${nodeKindOfRow(row)} of ${hosts} is registered by ${formOf(row)}, ${rowEndpoint(row)}.`;
+    return { message, hint: renameBackHint(v, claim, hosts) };
+  }
+  return {
+    message: `A ${nodeKindOfRow(row)} is registered by ${formOf(row)}, ${rowEndpoint(row)}. It may be that of ${hosts}.`,
+    hint: `Find out whose name ${row.host} is. ${renameBackHint(v, claim, 'ADDRESS')}`,
+  };
+}
+
+/** Says how to give the node its address back. A BE can be renamed while it runs, an FE only while it is stopped. */
+function renameBackHint(v: ClusterView, claim: Claim, address: string): string {
+  const { row, nodes } = claim;
+  const isFrontend = 'edit_log_port' in row;
+  const rename = renameHostSql(isFrontend ? 'FRONTEND' : 'BACKEND', row.host, address);
+  if (canRename(v, row) && !isFrontend)
+    return `Give it back the address that cluster.yaml has: \`${rename}\`. It keeps its data and does not restart.`;
+  if (mayBeRunning(claim)) {
+    const [node] = nodes.filter(one => one.container !== null);
+    const how =
+      node === undefined
+        ? ''
+        : ` with \`npm run repair -- stop --hosts ${address} --service ${node.service.name} --reason …\``;
+    const then = canRename(v, row) ? `run \`${rename}\` on another FE, and deploy` : 'run this again for the next step';
+    return `It can get back the address that cluster.yaml has only while it is stopped. Stop it${how}, then ${then}.`;
+  }
+  return canRename(v, row)
+    ? `Give it back the address that cluster.yaml has, \`${rename}\`, and deploy.`
+    : `It holds no data of its own. Remove this row with \`npm run repair -- drop --hosts ${row.host} --reason …\`, and deploy: that registers it by its address.`;
+}

@@ -1,0 +1,78 @@
+import { memoize } from './memoize.ts';
+import type { Known } from './world.ts';
+
+/** The heartbeat columns of a row. */
+interface Beat {
+  readonly alive: boolean;
+  /** `YYYY-MM-DD HH:MM:SS` in UTC by the leader's clock; null before the first heartbeat. */
+  readonly last_heartbeat: string | null;
+}
+
+/** The leader sends a heartbeat every 5 s and marks a node dead after about 20 s: two missed ones and a margin. */
+const MISSED_HEARTBEATS_MS = 12_000;
+
+/** Ignores dead rows: after the leader's clock was set back, their last heartbeat may lie in the future. */
+export const newestHeartbeat = memoize((rows: readonly Beat[]): string | null => {
+  let newest: string | null = null;
+  for (const { alive, last_heartbeat } of rows) {
+    if (alive && last_heartbeat !== null && (newest === null || last_heartbeat > newest)) newest = last_heartbeat;
+  }
+  return newest;
+});
+
+/**
+ * Whether the leader has missed heartbeats of this node, but not of others. A node that is cut off from the leader
+ * stays Alive for about 20 s and still answers SELECT 1 (seen on a real FE). Both times are by the leader's clock.
+ * @param newest `newestHeartbeat` of all rows of the same kind
+ */
+export function missesHeartbeats({ last_heartbeat }: Beat, newest: string | null): boolean {
+  // Most rows have the same time. This saves slow parsing, because a plan for many machines compares very often.
+  if (last_heartbeat === null || newest === null || last_heartbeat === newest) return false;
+  return parseRowTime(newest) - parseRowTime(last_heartbeat) > MISSED_HEARTBEATS_MS;
+}
+
+/** Milliseconds by which the measured difference of two clocks may be wrong, with a margin. */
+const CLOCK_TOLERANCE_MS = 10_000;
+
+/**
+ * Whether the leader has had a heartbeat since the node's container started. The two times are by different clocks.
+ * @param started ISO 8601, by the clock of the node's machine
+ * @param skews clock of the node's machine and of the leader's machine minus the runner's clock, in milliseconds
+ */
+export const hasHeartbeatSince = (
+  { last_heartbeat }: Beat,
+  started: string,
+  skews: { readonly node: number; readonly leader: number },
+): boolean =>
+  last_heartbeat !== null &&
+  parseRowTime(last_heartbeat) - skews.leader - (Date.parse(started) - skews.node) > CLOCK_TOLERANCE_MS;
+
+/**
+ * Whether the container has started again, and the leader's row does not show that yet. Both times are by the node's
+ * clock.
+ * @param started ISO 8601
+ * @param shown the start time in the row, in whole seconds
+ */
+export const isRestartUnreported = (started: string, shown: string | null): boolean =>
+  shown !== null && Date.parse(started) - parseRowTime(shown) > 1000;
+
+/**
+ * Parses a row's time into milliseconds. Returns NaN for NULL and for the model's time `now`, so that they never
+ * compare as older.
+ */
+export const parseRowTime = (time: string): number => Date.parse(`${time.replace(' ', 'T')}Z`);
+
+/**
+ * The node gave no answer within the time limit. That does not prove that it is down: while a machine is off, running
+ * FEs accept no session for 40 s (seen). Like every unknown fact, it never permits a stop.
+ */
+type TimedOutAnswer = Known<never> & { readonly known: false; readonly slow: true };
+
+export const timedOutAnswer = (limitMs: number): TimedOutAnswer => ({
+  known: false,
+  reason: `no answer within ${limitMs / 1000} s`,
+  slow: true,
+});
+
+export const isTimedOutAnswer = (answer: Known<unknown> | undefined): answer is TimedOutAnswer =>
+  answer !== undefined && 'slow' in answer;

@@ -1,0 +1,29 @@
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { KEEPALIVED, placementsOf } from './placement.ts';
+import { type ObservedMachine, reachedMachines, type World } from './world.ts';
+
+/** Returns the address, managed by keepalived, to which all clients connect; null if the cluster has none. */
+export function virtualIpOf(
+  hosts: readonly CompiledHost[],
+): { readonly address: string; readonly port: number } | null {
+  const [first] = placementsOf(hosts).tools.flatMap(({ service: { moving_address: address, port } }) =>
+    address === undefined ? [] : { address, port },
+  );
+  return first ?? null;
+}
+
+/** Returns the machines that answered and have this address from keepalived. More than one is a fault. */
+export const virtualIpHolders = (address: string, hosts: World['hosts']): string[] =>
+  [...reachedMachines(hosts)].flatMap(([host, { keepalived }]) =>
+    keepalived?.address === address && keepalived.holds ? host : [],
+  );
+
+export const runsKeepalived = ({ containers }: ObservedMachine): boolean =>
+  containers.some(({ service, state }) => service === KEEPALIVED && state === 'running');
+
+/**
+ * Whether this machine has the virtual IP, or hears from a peer that has it. Otherwise a run must not connect to that
+ * address, because an unknown machine would get the password.
+ */
+export const isOwnVirtualIp = (address: string, machine: ObservedMachine): boolean =>
+  runsKeepalived(machine) && machine.keepalived?.address === address && machine.keepalived.ready;

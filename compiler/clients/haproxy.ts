@@ -1,0 +1,173 @@
+import { hostPort, isNameAddress } from '../contract/address.ts';
+import { TOOL_DATA_FOLDERS, type ToolName } from '../contract/cluster-json.ts';
+import { type ComposeService, confinedToolService, loggingAndLabels } from '../emit/compose.ts';
+import { GENERATED_NOTICE, type MountedFile, mountedFile } from '../emit/mounted-file.ts';
+import { sha256 } from '../emit/sha256.ts';
+import type { ClientProxy, Cluster, Host } from '../model/cluster.ts';
+import followLoads from '../scripts/follow-loads.lua';
+import haproxy from '../scripts/haproxy.sh';
+import leaders from '../scripts/leaders.lua';
+
+const NAME = 'starrocks-haproxy';
+
+/** Where the image looks for its configuration. */
+const CONFIG = '/usr/local/etc/haproxy';
+
+/** On some machines, Docker starts no container with more open files than `ulimits` says. */
+const openFilesLimit = ({ nofile }: Host['ulimits']): number => Math.min(50_000, nofile);
+
+/** Returns the HAProxy service of the host; none if the host is not in `clients.hosts`. */
+export const haproxyServices = ({ proxy, ulimits }: Host): (readonly [ToolName, ComposeService])[] =>
+  proxy === null
+    ? []
+    : [
+        [
+          NAME,
+          {
+            ...confinedToolService('haproxy'),
+            restart: 'unless-stopped',
+            ...loggingAndLabels(NAME, 'HAPROXY'),
+            command: ['sh', `${CONFIG}/haproxy.sh`, TOOL_DATA_FOLDERS.haproxy],
+            ulimits: { nofile: { soft: openFilesLimit(ulimits), hard: openFilesLimit(ulimits) } },
+            // Let open connections finish their work, but not for long: pooled connections never close by themselves.
+            stop_grace_period: '30s',
+            volumes: [`./conf/haproxy:${CONFIG}:ro`, `./data/haproxy:${TOOL_DATA_FOLDERS.haproxy}`],
+          },
+        ],
+      ];
+
+/** Returns the files that HAProxy mounts. Those that name no service are reloaded on a change, without a restart. */
+export function haproxyFiles(cluster: Cluster, { address: own, proxy }: Host): MountedFile[] {
+  if (proxy === null) return [];
+
+  // With a moving address, list no other proxies, so that HAProxy closes its connections when it stops. It must do so
+  // before the address moves, or their clients would wait for ever for an answer.
+  const others = proxy.address === null ? proxy.hosts.filter(host => host !== own) : [];
+  return [
+    mountedFile('conf/haproxy/follow-loads.lua', followLoads),
+    mountedFile('conf/haproxy/haproxy.cfg', haproxyConfig(cluster, own, proxy)),
+    mountedFile('conf/haproxy/haproxy.sh', haproxy, NAME),
+    mountedFile('conf/haproxy/leaders.lua', leaders),
+    mountedFile('conf/haproxy/others', others.map(other => `${other}\n`).join('')),
+  ];
+}
+
+/** The loopback address of HAProxy's health check. No other program listens on it. */
+const HEALTH_ADDRESS = '127.0.0.112';
+
+/** Where HAProxy tells keepalived whether it can serve clients. */
+export const haproxyHealthUrl = ({ http_port }: ClientProxy): string => `http://${HEALTH_ADDRESS}:${http_port}/health`;
+
+const healthFrontend = ({ http_port }: ClientProxy): string => `
+# keepalived asks here. A proxy that reaches no FE leaves the address to another one.
+frontend health
+  bind ${HEALTH_ADDRESS}:${http_port}
+  mode http
+  no log
+  monitor-uri /health
+  monitor fail if { nbsrv(mysql) eq 0 }
+`;
+
+/**
+ * Returns haproxy.cfg. HAProxy reads nothing of a MySQL connection, so TLS reaches the FE.
+ * @param own address of the machine
+ */
+function haproxyConfig({ hosts, fe_ports }: Cluster, own: string, proxy: ClientProxy): string {
+  const { address, port, http_port } = proxy;
+  const { query_port, http_port: health } = fe_ports;
+  const servers = (to: number, more = ''): string =>
+    hosts
+      .flatMap(host => (host.fe === null ? [] : [host.address]))
+      .map(fe => `  server ${fe} ${hostPort(fe, to)}${more.replace('NAME', fe)}\n`)
+      .join('');
+  const names = hosts
+    .filter(host => isNameAddress(host.address) && (host.fe !== null || host.be.length > 0))
+    .map(({ address: name }) => `  server ${name} ${hostPort(name, health)}\n`);
+  // With a host name, listen on all addresses: the machine may resolve its own name to a loopback address.
+  const listen = isNameAddress(own) ? '' : own;
+  // With `transparent`, HAProxy listens on an address that the machine does not have yet (IP_FREEBIND, without a capability).
+  const binds = (at: number): string =>
+    `bind ${hostPort(listen, at)}${address === null || listen === '' ? '' : `\n  bind ${hostPort(address, at)} transparent`}`;
+  return `# ${GENERATED_NOTICE} HAProxy reads this file again when it changes.
+global
+  log stdout format raw local0 notice
+  # HAProxy takes memory for as many connections as the machine allows it files.
+  fd-hard-limit 50000
+  stats socket unix@admin.sock mode 600 level admin expose-fd listeners
+  lua-load "\${CONFIG}/leaders.lua"
+  # haproxy.sh does not watch the next file, so this line changes with it: ${sha256(followLoads).slice(0, 12)}
+  lua-load "\${CONFIG}/follow-loads.lua"
+  # An FE accepts 32 KB of headers, in which a load lists its columns.
+  tune.bufsize 49152
+
+defaults
+  log global
+  mode tcp
+  timeout connect 3s
+  timeout check 3s
+  # StarRocks itself ends idle sessions (wait_timeout) and long statements, which may take three days.
+  timeout client 73h
+  timeout server 73h
+  option clitcpka
+  option srvtcpka
+  # A connection that one FE refuses goes to another.
+  retries 3
+  option redispatch 1
+  default-server init-addr libc,none
+
+frontend mysql_clients
+  ${binds(port)}
+  default_backend mysql
+
+frontend http_clients
+  ${binds(http_port)}
+  mode http
+  acl load path_reg ^/api/[^/]+/[^/]+/_stream_load$ ^/api/transaction/load$
+  acl transaction path_reg ^/api/transaction/(begin|prepare|commit|rollback)$
+  acl has_body req.hdr_val(content-length) gt 0
+  acl has_body req.hdr(transfer-encoding) -m found
+  http-request lua.follow_load if { method PUT } load || { method PUT POST } transaction !has_body
+  use_backend loads if { var(txn.load_address) -m found }
+  default_backend http
+${address === null ? '' : healthFrontend(proxy)}
+# The port is closed while an FE starts, and the answer is 500 from the moment on when it prepares to stop.
+backend mysql
+  balance leastconn
+  option httpchk
+  # Without \`linger\`, the FE logs a broken connection each time.
+  http-check connect port ${health} linger
+  http-check send meth GET uri /api/health
+  http-check expect ! rstatus ^5
+  # After a first failure, the next checks follow at once: a slow answer is none yet.
+  default-server check inter 1s fastinter 200ms fall 3 rise 1
+${servers(query_port)}
+# All requests of a client go to the same FE.
+backend http
+  mode http
+  # An FE keeps the session of its SQL API with the connection, so no other client may get that.
+  http-reuse never
+  balance source
+  hash-type consistent
+${servers(health, ' track mysql/NAME')}
+# The BE that an FE has chosen: see follow-loads.lua.
+backend loads
+  mode http
+  option http-server-close
+  http-request set-dst var(txn.load_address)
+  http-request set-dst-port var(txn.load_port)
+  server 0.0.0.0 0.0.0.0:0
+
+# No client comes here: follow-loads.lua reads the addresses of these names.
+backend names
+${names.join('')}
+# No client comes here: see leaders.lua.
+backend leaders
+  # While a follower is silent, healthy FEs need up to a minute for this answer.
+  timeout check 2m
+  option httpchk
+  http-check connect linger
+  http-check send meth GET uri /api/show_meta_info?action=SHOW_HA
+  http-check expect ! rstring '"(master|role)":"(unknown|UNKNOWN)"'
+  default-server check inter 5s fall 2 rise 1
+${servers(health)}`;
+}

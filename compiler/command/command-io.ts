@@ -1,0 +1,49 @@
+/** Input and output of the compiler's commands: files, messages and the exit code. */
+
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+
+/** A mistake of the user: the command prints the message without a stack trace. */
+export class CompilerRefusal extends Error {}
+
+export const printToStdout = (text: string): void => void process.stdout.write(`${text}\n`);
+
+export function readOrRefuse(file: string, hint: string): Buffer {
+  try {
+    return readFileSync(file);
+  } catch (error) {
+    throw new CompilerRefusal(`${file} cannot be read (${(error as NodeJS.ErrnoException).code}). ${hint}`);
+  }
+}
+
+export const readClusterFile = (file: string): Buffer => readOrRefuse(file, 'Name another file with --cluster FILE.');
+
+/** Runs a command and returns its exit code. Prints refusals and disk errors as one line instead of throwing them. */
+export function runCompilerCommand(command: () => number): number {
+  try {
+    return command();
+  } catch (error) {
+    const { code, path, message } = error as NodeJS.ErrnoException;
+    if (!(error instanceof CompilerRefusal) && code === undefined) throw error;
+    const text =
+      error instanceof CompilerRefusal ? message : `${path ?? 'The disk'}: ${code}. The old files are unchanged.`;
+    process.stderr.write(`error: ${text}\n`);
+    return 1;
+  }
+}
+
+/** Writes a temporary file and renames it, so that a kill leaves the old or the new file, never a partial one. */
+export function writeFileAtomically(path: string, content: string | Buffer, mode = 0o666): void {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(`${path}.next`, content, { mode });
+  renameSync(`${path}.next`, path);
+}
+
+/** Lets the program finish, with its own exit code, after the reader of its output has stopped (`| head`). */
+export function tolerateClosedPipe(): void {
+  for (const stream of [process.stdout, process.stderr]) {
+    stream.on('error', (error: NodeJS.ErrnoException) => {
+      if (error.code !== 'EPIPE') throw error;
+    });
+  }
+}

@@ -1,0 +1,121 @@
+/**
+ * A secret that somebody wrote into cluster.yaml must not also reach the logs. In a malformed line the end of a secret
+ * is unknown, so the line is masked from its first secret to its end. The diagnostics do not find every secret: a file
+ * that is not valid YAML gets none about them.
+ */
+
+import { findAlertmanagerSecret } from '../rules/monitoring.ts';
+import { isPasswordVariable } from '../rules/password.ts';
+import { fileTextHasSecret, holdsSecret } from '../rules/secret-detection.ts';
+import { isSafeVariableName } from '../rules/secret-variables.ts';
+import type { DiagnosticCode } from './code.ts';
+import type { Diagnostic } from './diagnostic.ts';
+import { maskUrlPasswords } from './sanitize.ts';
+
+/** Returns a line of the file, counted from 1, with stars from its first secret on. */
+export type MaskedLineReader = (number: number) => string;
+
+/** @param diagnostics all diagnostics of the file */
+export function maskSecrets(lines: readonly string[], diagnostics: readonly Diagnostic[]): MaskedLineReader {
+  const reported = diagnostics.filter(({ code }) => SECRET_CODES.has(code));
+  const parents = parentsOf(lines);
+  return number => {
+    const line = lines[number - 1] ?? '';
+    const above = parents[number - 1] ?? [];
+    const start = Math.min(
+      line.length,
+      ...reported.filter(one => one.line === number).map(one => reportedAt(line, one)),
+      secretValueStart(line),
+      firstMatch(line, /[^\s"',{}[\]]+/g, ([word]) => hasFormOfSecret(word)),
+      secretsMappingLeakStart(line),
+      above.some(at => OPENS_SECRETS.test(lines[at] ?? '')) ? firstNonVariable(line) : NO_SECRET,
+      above.some(at => opensSecret(lines, at)) ? indentOf(line) : NO_SECRET,
+    );
+    return line.slice(0, start).padEnd(line.length, '*');
+  };
+}
+
+const NO_SECRET = Number.POSITIVE_INFINITY;
+
+/** These diagnostics point at a secret, or at its key. */
+const SECRET_CODES: ReadonlySet<DiagnosticCode> = new Set([
+  'E_PASSWORD',
+  'W_PASSWORD_NAME',
+  'E_CONF_SECRET',
+  'W_CONF_SECRET',
+]);
+
+function reportedAt(line: string, { code, column, endColumn }: Diagnostic): number {
+  const [colon] = code.endsWith('CONF_SECRET') ? (/^\s*[:=]\s*/.exec(line.slice(endColumn - 1)) ?? []) : [];
+  return colon === undefined ? column - 1 : endColumn - 1 + colon.length;
+}
+
+function firstMatch(text: string, pattern: RegExp, passes: (match: RegExpExecArray) => boolean): number {
+  for (const match of text.matchAll(pattern)) if (passes(match)) return match.index;
+  return NO_SECRET;
+}
+
+/**
+ * Returns the offset of the first secret value: one under a key such as `password`, or a quoted file that contains a
+ * secret. `true`, `false` and the name of a password variable are not secrets.
+ */
+function secretValueStart(line: string): number {
+  for (const { 0: key, 1: name = '', index } of line.matchAll(/(?<![\w.-])([\w.-]+)["']?\s*[:=]\s*(?=\S)/g)) {
+    const value = line.slice(index + key.length);
+    const word = /^\w+(?=\s*([,}#]|$))/.exec(value)?.[0] ?? '';
+    if (word === 'true' || word === 'false' || isPasswordVariable(word)) continue;
+    const quoted = /^(?:"[^"]*|'[^']*)/.exec(value)?.[0] ?? '';
+    if (holdsSecret(name, /^\S*/.exec(value)?.[0] ?? '') || isFileWithSecret(quoted)) return index + key.length;
+  }
+  return NO_SECRET;
+}
+
+const isFileWithSecret = (text: string): boolean =>
+  fileTextHasSecret(text) || findAlertmanagerSecret(text) !== undefined;
+
+/** A word with `=` is left to `secretValueStart`, which keeps its name readable. */
+const hasFormOfSecret = (word: string): boolean =>
+  (!word.includes('=') && holdsSecret('', word)) || maskUrlPasswords(word) !== word;
+
+/** The value of `secrets`, `fe_secrets` or `be_secrets`: up to the brace that ends it, or else the rest of the line. */
+const SECRETS_VALUE = /(?<=secrets["']?\s{0,9}:)\s*(?:\{(?:\$\{+[^}]*\}+|[^}])*|.*)/g;
+
+const OPENS_SECRETS = /secrets["']?\s*:[\s{[]*(#.*)?$/;
+
+function secretsMappingLeakStart(line: string): number {
+  const starts = [...line.matchAll(SECRETS_VALUE)].map(({ 0: value, index }) => index + firstNonVariable(value));
+  return starts.find(start => start !== NO_SECRET) ?? NO_SECRET;
+}
+
+/** Skips comments, keys and GitHub expressions, and captures any other word. */
+const VALUE = /(?<=^|\s)#.*|[\w.-]+["']?\s*:(?!\S)|\$\{\{[^}]*\}\}|\$?([^\s"',{}[\]$]+)/g;
+
+/** Where only names of variables belong, any other value may be the secret itself. */
+const firstNonVariable = (text: string): number =>
+  firstMatch(text, VALUE, ([, word = '-']) => word !== '-' && !isSafeVariableName(word));
+
+const indentOf = (line: string): number => line.length - line.trimStart().length;
+
+const isEmpty = (line: string): boolean => /^\s*(#|$)/.test(line);
+
+/** Returns for each line the indexes of the lines under which it is indented. */
+function parentsOf(lines: readonly string[]): (readonly number[])[] {
+  let open: readonly number[] = [];
+  return lines.map((line, index) => {
+    const parents = open.filter(at => indentOf(lines[at] ?? '') < indentOf(line));
+    if (!isEmpty(line)) open = [...parents, index];
+    return parents;
+  });
+}
+
+/** Whether this line opens a block that is secret: the value of a key such as `password`, or a file with a secret. */
+function opensSecret(lines: readonly string[], index: number): boolean {
+  const line = lines[index] ?? '';
+  const [, name, block] = /(?<![\w.-])([\w.-]+)["']?\s*:\s*([|>][\d+-]*\s*)?(?:#.*)?$/.exec(line) ?? [];
+  if (name === undefined) return false;
+  if (holdsSecret(name, '')) return true;
+  if (block === undefined) return false;
+  const end = lines.findIndex((other, at) => at > index && !isEmpty(other) && indentOf(other) <= indentOf(line));
+  const text = lines.slice(index + 1, end < 0 ? undefined : end);
+  return isFileWithSecret(text.map(one => one.trimStart()).join('\n'));
+}

@@ -1,0 +1,71 @@
+import { haproxyServices } from '../clients/haproxy.ts';
+import { keepalivedServices } from '../clients/keepalived.ts';
+import type { ServiceName } from '../contract/cluster-json.ts';
+import type { Host } from '../model/cluster.ts';
+import { monitoringServices } from '../monitoring/containers.ts';
+import { composeServices, composeText } from './compose.ts';
+import { mountedFileDigest } from './digests-of-0.2.0.ts';
+import { sha256 } from './sha256.ts';
+
+export interface ComposeShape {
+  readonly text: string;
+  /** The definition of each service as JSON, without the label for its digest. */
+  readonly services: readonly { readonly name: ServiceName; readonly definition: string }[];
+}
+
+/** Renders each shape once and hashes each text once, because thousands of hosts have only a few shapes. */
+export class RenderCache {
+  readonly #shapes = new Map<string, ComposeShape>();
+  readonly #digests = new Map<string, string>();
+  readonly #texts = new Map<string, Map<string, string>>();
+
+  shape(host: Host): ComposeShape {
+    const services = [
+      ...composeServices(host),
+      ...monitoringServices(host),
+      ...haproxyServices(host),
+      ...keepalivedServices(host),
+    ];
+    return getOrCreate(this.#shapes, JSON.stringify(services), () => ({
+      text: composeText(services),
+      services: services.map(([name, service]) => ({ name, definition: serviceDefinitionJson(service) })),
+    }));
+  }
+
+  /**
+   * Returns the digest of a text. Use it only for texts that many hosts share, because it keeps every text in memory.
+   */
+  sha256(text: string): string {
+    return getOrCreate(this.#digests, text, () => sha256(text));
+  }
+
+  fileDigest(path: string, text: string): string {
+    return this.once(`digest of ${path}`, text, () => mountedFileDigest(path, text));
+  }
+
+  /**
+   * Makes a text once for all hosts.
+   * @param what names the kind of text
+   * @param from with `what`, everything that the text depends on
+   */
+  once(what: string, from: string, make: () => string): string {
+    return getOrCreate(
+      getOrCreate(this.#texts, what, () => new Map<string, string>()),
+      from,
+      make,
+    );
+  }
+}
+
+/** Leaves out the label with the digest, because a digest cannot cover itself. */
+export const serviceDefinitionJson = (service: object): string =>
+  JSON.stringify(service, (key, value) => (key === 'starrocks-ha.digest' ? undefined : value));
+
+/** Returns the value of a key, and makes it if the map has none. */
+export function getOrCreate<T>(map: Map<string, T>, key: string, make: () => T): T {
+  const there = map.get(key);
+  if (there !== undefined) return there;
+  const made = make();
+  map.set(key, made);
+  return made;
+}

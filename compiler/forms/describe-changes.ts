@@ -1,0 +1,78 @@
+import { maskSecrets } from '../diagnostics/mask-secrets.ts';
+import { replaceControlCharacters } from '../diagnostics/sanitize.ts';
+import { isSafeVariableName } from '../rules/secret-variables.ts';
+import { describeCharacter } from '../source/character-name.ts';
+import { lineNumberAt, type Span } from '../source/span.ts';
+import type { NormalizedValue } from './clean-form.ts';
+
+const COLUMNS = 80;
+
+const oneLine = (text: string): string => replaceControlCharacters(text.trim().replaceAll(/\s+/g, ' '));
+
+const named = (text: string): string => (text === '' ? 'nothing' : text.trim() === '' ? 'a blank' : oneLine(text));
+
+/**
+ * Returns a value as it was written and its clean form, each on one line. Long ones are cut around their first difference,
+ * and a secret is masked.
+ * @param text the whole file
+ * @param width the characters that both may have together
+ */
+export function writtenAndCleanForm(
+  text: string,
+  { at, clean }: NormalizedValue,
+  width: number,
+): readonly [written: string, clean: string] {
+  // A single word in capitals may be a password.
+  const isName = isSafeVariableName(clean) && clean.includes('_');
+  if (!isName && mayBeSecret(text, at)) return ['***', '***'];
+  const written = text.slice(at.start, at.end);
+  // Name the character, because printed it would look the same as its replacement.
+  if (/^[^ -~]$/u.test(written)) {
+    const { name } = describeCharacter(written);
+    return [name.length + named(clean).length <= width ? name : (/U\+\w+/.exec(name)?.[0] ?? name), named(clean)];
+  }
+  const [a, b] = [named(written), named(clean)];
+  if (a.length + b.length <= width) return [a, b];
+  // Compare without quotes, or a quote on only one side would count as the first difference.
+  const [bareA = '', bareB = ''] = [a, b].map(text => text.replace(/^(["'])(.*)\1$/, '$2'));
+  return bareA === bareB ? cutAtDifference(a, b, width) : cutAtDifference(bareA, bareB, width);
+}
+
+function mayBeSecret(text: string, { start, end }: Span): boolean {
+  const lines = text.split('\n');
+  const maskedLine = maskSecrets(lines, []);
+  const first = lineNumberAt(text, start);
+  const masked = lines
+    .slice(0, lineNumberAt(text, end))
+    .map((line, at) => (at + 1 < first ? line : maskedLine(at + 1)));
+  return masked.join('\n').slice(start, end) !== text.slice(start, end);
+}
+
+function cutAtDifference(a: string, b: string, width: number): readonly [string, string] {
+  const half = Math.floor(width / 2);
+  const from = startOfDifference(a, b, Math.floor(half / 3));
+  const [restA = '', restB = ''] = [a, b].map(text => (from === 0 ? text : `…${text.slice(from)}`));
+  const shownA = cut(restA, Math.max(half, width - restB.length));
+  return [shownA, cut(restB, width - shownA.length)];
+}
+
+/** @param context the most characters before the difference that are shown */
+function startOfDifference(a: string, b: string, context: number): number {
+  let same = 0;
+  while (same < a.length && a.charAt(same) === b.charAt(same)) same += 1;
+  if (same <= context) return 0;
+  const word = a.slice(same - context, same).search(/\W\w*$/);
+  return same - context + Math.max(word, 0);
+}
+
+const cut = (text: string, width: number): string => (text.length > width ? `${text.slice(0, width - 1)}…` : text);
+
+/** Says in one line of 80 columns which value was read in its clean form, or returns null if there is none. */
+export function summarizeNormalized(taken: readonly NormalizedValue[], text: string): string | null {
+  const [first] = taken;
+  if (first === undefined) return null;
+  const begin = `line ${lineNumberAt(text, first.at.start)}: read `;
+  const end = `${taken.length > 1 ? `, and ${taken.length - 1} more` : ''}; see \`npm run format\``;
+  const width = COLUMNS - begin.length - ' as '.length - end.length;
+  return `${begin}${writtenAndCleanForm(text, first, width).join(' as ')}${end}`;
+}

@@ -1,0 +1,302 @@
+/**
+ * The grammar of each kind of value: the forms in which people write it, and the clean form that each of them means. A
+ * form matches the whole text. It never joins two numbers or words, and drops only characters that carry no meaning.
+ */
+
+import { ENV_NAME_PATTERN } from '../rules/secret-detection.ts';
+import { parseIpAddress, parseMachineAddress } from './address.ts';
+
+const mebi = 1024;
+/** KiB per unit. Counted in KiB, every realistic size is an exact number. */
+const KIB_PER_UNIT: Readonly<Record<string, number>> = { K: 1, M: mebi, G: mebi ** 2, T: mebi ** 3 };
+
+/**
+ * Writes an amount of memory or disk as StarRocks reads it: a whole number of the largest unit that needs no fraction.
+ * @param unit `K`, `M`, `G`, `T`, or '' for bytes
+ * @param accepts some keys take only some units
+ */
+function normalizeSize(amount: string, unit: string, accepts: (text: string) => boolean): string | undefined {
+  const kibibytes = Number(amount) * (KIB_PER_UNIT[unit.charAt(0).toUpperCase()] ?? 1 / 1024);
+  const units = ['T', 'G', 'M'].map(name => ({ name, count: kibibytes / (KIB_PER_UNIT[name] ?? 1) }));
+  // The unit that the user chose stays: 1024G is not written as 1T.
+  const own = units.filter(({ name }) => name === unit.charAt(0).toUpperCase());
+  const whole = [...own, ...units].filter(({ count }) => Number.isInteger(count));
+  const least = units.filter(({ name, count }) => name === 'M' && count >= 1);
+  return [...whole, ...least].map(({ name, count }) => `${Math.floor(count)}${name}`).find(accepts);
+}
+
+/** Returns the bytes of an amount with the unit `K`, `M`, `G` or `T`, or '' for bytes. They may have a fraction. */
+const amountInBytes = (amount: string, unit: string): number =>
+  multiplyDecimal(amount, (KIB_PER_UNIT[unit.charAt(0).toUpperCase()] ?? 1 / 1024) * 1024);
+
+/** Multiplies a decimal number without the error of binary fractions, in which 1.1 hours are no whole seconds. */
+function multiplyDecimal(amount: string, factor: number): number {
+  const [whole = '', fraction = ''] = amount.split('.');
+  return (Number(whole + fraction) * factor) / 10 ** fraction.length;
+}
+
+const durations: readonly (readonly [unit: string, milliseconds: number])[] = [
+  ['ms|msecs?|millis|milliseconds?', 1],
+  ['s|secs?|seconds?', 1000],
+  ['m|mins?|minutes?', 60_000],
+  ['h|hrs?|hours?', 3_600_000],
+  ['d|days?', 86_400_000],
+  ['w|weeks?', 7 * 86_400_000],
+  ['y|yrs?|years?', 365 * 86_400_000],
+];
+
+/** Makes a pattern case-insensitive without a flag, because patterns in a JSON schema cannot have flags. */
+export const caseInsensitivePattern = (pattern: string): string =>
+  pattern.replaceAll(/[a-z]/gi, letter => `[${letter.toUpperCase()}${letter.toLowerCase()}]`);
+
+const DURATION_PART = `(?:(?:[0-9]+(?:\\.[0-9]+)?|\\.[0-9]+) *(?:${caseInsensitivePattern(durations.map(([unit]) => unit).join('|'))}))`;
+
+/** `5m`, `1h30m`, `90 seconds`. */
+const durationPattern = `${DURATION_PART}(?: *${DURATION_PART})*`;
+const duration = new RegExp(`^ *${durationPattern} *$`);
+
+/** Returns the milliseconds of a text such as `5m` or `1h 30min`, or undefined for one without units. */
+export function parseDurationMs(text: string): number | undefined {
+  if (!duration.test(text)) return undefined;
+  const parts = [...text.matchAll(/([\d.]+) *([a-z]+)/gi)];
+  return parts.reduce((sum, [, amount = '', unit = '']) => {
+    const [, length = 0] = durations.find(([names]) => new RegExp(`^(?:${names})$`, 'i').test(unit)) ?? [];
+    return sum + multiplyDecimal(amount, length);
+  }, 0);
+}
+
+/**
+ * Writes a duration as a whole number of hours, days, weeks or years.
+ * @param accepts some keys take only some units
+ */
+function normalizePeriod(text: string, accepts: (text: string) => boolean): string | undefined {
+  // Beside days and years, `M` may be a month.
+  if (/[\d ]M(?![A-Za-z])/.test(text)) return undefined;
+  // The unit that the user chose stays: 7 days are not written as 1w.
+  const own = /([hdwy])[a-z]*$/i.exec(text)?.slice(1, 2) ?? [];
+  return [...own, 'd', 'h']
+    .map(unit => ({
+      unit: unit.toLowerCase(),
+      count: (parseDurationMs(text) ?? 0) / (parseDurationMs(`1${unit}`) ?? 1),
+    }))
+    .filter(({ count }) => Number.isInteger(count))
+    .map(({ unit, count }) => `${count}${unit}`)
+    .find(accepts);
+}
+
+type FormReader = (groups: readonly string[], accepts: (text: string) => boolean) => string | undefined;
+
+/** A pattern that matches the whole text, which editors use too, and the function that returns its clean form. */
+type Form = readonly [pattern: string, read: FormReader];
+
+const number = '([0-9]+(?:\\.[0-9]+)?)';
+
+/** An amount and its unit. */
+const withUnit = [
+  `${number} *([KMGTkmgt])[Ii]?[Bb]?`,
+  `${number} *(${caseInsensitivePattern('kilo|mega|giga|tera|kibi|mebi|gibi|tebi')})${caseInsensitivePattern('bytes?')}`,
+];
+
+const sizeWithUnit = withUnit.map(
+  (pattern): Form => [pattern, ([amount = '', unit = ''], accepts) => normalizeSize(amount, unit, accepts)],
+);
+
+/** A number without a unit counts as bytes only from seven digits on. With fewer, the unit is ambiguous. */
+const inBytes = '([0-9]{7,16}) *[Bb]?';
+
+const size: readonly Form[] = [
+  ...sizeWithUnit,
+  [inBytes, ([amount = ''], accepts) => normalizeSize(amount, '', accepts)],
+];
+
+/**
+ * Whether a bare number may be the KiB that `free` prints. Taken as bytes, such a number is below 3 GiB for machines of
+ * up to 3 TiB, and hardly ever a whole number of MiB.
+ */
+const mayBeKibibytes = (count: number): boolean => count < 3 * 2 ** 30 && count % 2 ** 20 !== 0;
+
+/** A comma-separated list. Blanks are allowed only around its separators. */
+const listOf = (entry: string, signs: RegExp): Form => [
+  `(${entry}(?: *, *${entry})*)`,
+  ([list = '']) => list.replaceAll(signs, '$1'),
+];
+
+const PERIODS: Readonly<Record<string, string>> = { hourly: '1h', daily: '1d', nightly: '1d', weekly: '1w' };
+
+const whole: readonly Form[] = [
+  // At most two zeros after the point, because many countries write thirteen thousand as `13.000`.
+  ['\\+?([0-9]+(?:_[0-9]{3,4})*)(?:\\.0{1,2})?', ([digits = '']) => plainNumber(digits)],
+  ['(0x[0-9A-Fa-f]+|0o[0-7]+)', ([digits = '']) => String(Number(digits))],
+  ['([1-9][0-9]{0,2}(?:,[0-9]{3})+)', ([digits = '']) => plainNumber(digits)],
+  ['-1', () => '-1'],
+];
+
+const kinds = {
+  truth: [
+    [caseInsensitivePattern('(yes|on|y|true|enabled?|1)'), () => 'true'],
+    [caseInsensitivePattern('(no|off|n|false|disabled?|0)'), () => 'false'],
+  ],
+  whole,
+  limit: [...whole, [caseInsensitivePattern('unlimited|infinity'), () => '-1']],
+  seconds: [
+    ...whole,
+    [
+      `(${durationPattern})`,
+      ([text = '']) => {
+        const seconds = (parseDurationMs(text) ?? 0) / 1000;
+        return Number.isInteger(seconds) ? String(seconds) : undefined;
+      },
+    ],
+  ],
+  period: [
+    [`(${durationPattern})`, ([text = ''], accepts) => normalizePeriod(text, accepts)],
+    [`@?(${caseInsensitivePattern(Object.keys(PERIODS).join('|'))})`, ([word = '']) => PERIODS[word.toLowerCase()]],
+  ],
+  size,
+  /** The memory of a whole machine. */
+  memory: [
+    ...sizeWithUnit,
+    [
+      inBytes,
+      ([count = ''], accepts) => (mayBeKibibytes(Number(count)) ? undefined : normalizeSize(count, '', accepts)),
+    ],
+  ],
+  /** An amount to the byte. */
+  bytes: [...withUnit, '([0-9]+) *[Bb]'].map(
+    (pattern): Form => [
+      pattern,
+      ([amount = '', unit = '']) =>
+        Number.isInteger(amountInBytes(amount, unit)) ? `${amountInBytes(amount, unit)}` : undefined,
+    ],
+  ),
+  cpus: [
+    [`\\+?([0-9]*\\.?[0-9]+)(?: *${caseInsensitivePattern('(?:v?cpus?|cores?)')})?`, ([count]) => count],
+    // Thousandths, as Kubernetes counts.
+    ['([0-9]+)m', ([count]) => String(Number(count) / 1000)],
+  ],
+  share: [
+    [`([0-9]+)(?:\\.0+)? *(?:%|${caseInsensitivePattern('percent')})`, ([percent = '']) => `${Number(percent)}%`],
+    ['(0?\\.[0-9]{1,2}0*)', ([share = '']) => `${Math.round(Number(share) * 100)}%`],
+    ...size,
+  ],
+  path: [['(?:file://)?(/.*)', ([path = '']) => path]],
+  variable: [
+    [`\\$?(${ENV_NAME_PATTERN})`, ([name = '']) => name],
+    [`\\$\\{(${ENV_NAME_PATTERN})\\}`, ([name = '']) => name],
+    [`\\$\\{\\{ *(?:secrets|vars|env)\\.(${ENV_NAME_PATTERN}) *\\}\\}`, ([name = '']) => name],
+  ],
+  version: [
+    [
+      `(?:${caseInsensitivePattern('starrocks')}[ -]?)?[Vv]?([0-9]+)\\.([0-9]+)\\.([0-9]+)(?:-?${caseInsensitivePattern('rc')}([0-9]+))?`,
+      ([major, minor, patch, candidate]) =>
+        `${Number(major)}.${Number(minor)}.${Number(patch)}${candidate === undefined ? '' : `-rc${candidate}`}`,
+    ],
+  ],
+  image: [
+    [
+      '(?:docker pull |docker://|https?://)?([^/ ]+/)?([^ :@]+)(|[:@][^ ]+)',
+      // Docker refuses capitals in the name of a repository, but not in that of a registry or in a tag.
+      ([first = '', name = '', end = '']) =>
+        `${/[.:]|^localhost\//.test(first) ? first : first.toLowerCase()}${name.toLowerCase()}${end}`,
+    ],
+  ],
+  name: [
+    [
+      '([A-Za-z][A-Za-z0-9_. -]*)',
+      ([name = '']) =>
+        name
+          .toLowerCase()
+          .replace(/[_. ]+$/, '')
+          .replaceAll(/[_. ]+/g, '-'),
+    ],
+  ],
+  label: [
+    [
+      '([A-Za-z0-9_]+) *[:=] *([A-Za-z0-9_]+)',
+      ([key = '', value = '']) => `${key.toLowerCase()}:${value.toLowerCase()}`,
+    ],
+  ],
+  location: [
+    // Keep the slashes: two are followed by a server, and three mean the server in Hadoop's own configuration.
+    ['((?:web)?hdfs://.*|viewfs://.*)', ([place = '']) => place],
+    [
+      '([A-Za-z0-9]+):/+([^\\s"\'\\\\/][^\\s"\'\\\\]*)',
+      ([scheme = '', place = '']) => `${scheme.toLowerCase().replace(/^s3[an]$/, 's3')}://${place}`,
+    ],
+  ],
+  server: [
+    ['\\[([0-9A-Fa-f:.]+)\\]', ([host]) => host],
+    ['(?:ssh://)?([A-Za-z0-9_.:-]+?)[./]?', ([host = '']) => (/^[\d.]+$/.test(host) ? parseIpAddress(host) : host)],
+  ],
+  address: [['(.*)', ([text = '']) => parseMachineAddress(text)]],
+  /** CPUs or NUMA nodes, as Docker takes them. */
+  cpuset: [listOf('[0-9]+(?: *- *[0-9]+)?', / *([,-]) */g)],
+  servers: [listOf('[A-Za-z0-9_.:-]+', / *(,) */g)],
+  /** A user, and perhaps a group. */
+  owner: [['([0-9]+)(?: *: *([0-9]+))?', ([user, group]) => (group === undefined ? user : `${user}:${group}`)]],
+  registry: [
+    [
+      '(docker://|https?://)?([^/ ]+)((?:/[^/ ]+)*)(/)?',
+      // In a URL, `/v2` may be where every registry has its API, or a folder.
+      ([scheme, server = '', folder = '', slash]) =>
+        (scheme ?? slash) !== undefined && /^\/v2(\/|$)/.test(folder) ? undefined : `${server}${folder.toLowerCase()}`,
+    ],
+  ],
+} satisfies Readonly<Record<string, readonly Form[]>>;
+
+const plainNumber = (digits: string): string => digits.replaceAll(/[_,]/g, '').replace(/^0+(?=\d)/, '');
+
+const forms: ReadonlyMap<string, readonly Form[]> = new Map(Object.entries(kinds));
+const formRegExps = new Map<string, RegExp>();
+
+/**
+ * Patterns for the quotes, commas and blanks that a value copied from another format has around it. A variable name may
+ * have only blanks: with the others, the text may be the secret itself.
+ */
+const delimiterPatterns = (kind: string): readonly [before: string, behind: string] =>
+  kind === 'variable' ? ['\\s*', '\\s*'] : ['[\\s"\']*', '[\\s"\',;]*'];
+
+/** Removes the quotes, commas and blanks around a value that was copied from another format. */
+export const trimDelimiters = (text: string, kind = ''): string =>
+  kind === 'variable' ? text.trim() : text.replaceAll(/^[\s"']+|[\s"',;]+$/g, '');
+
+/** No value is longer, and a pattern takes long for a megabyte of blanks. */
+const MAX_VALUE_LENGTH = 1000;
+
+/**
+ * Reads a text that a person wrote for a value of this kind.
+ * @param accepts tells whether the key takes a clean form
+ * @returns the clean form, or undefined if the text is not clear
+ */
+export function normalizeKind(
+  kind: string,
+  text: string,
+  accepts: (text: string) => boolean = () => true,
+): string | undefined {
+  if (text.length > MAX_VALUE_LENGTH) return undefined;
+  const bare = trimDelimiters(text, kind);
+  for (const [pattern, read] of forms.get(kind) ?? []) {
+    const form = formRegExps.get(pattern) ?? new RegExp(`^${pattern}$`);
+    formRegExps.set(pattern, form);
+    const match = form.exec(bare);
+    const clean = match === null ? undefined : read(match.slice(1), accepts);
+    if (clean !== undefined && accepts(clean)) return clean;
+  }
+  return undefined;
+}
+
+/** Returns a pattern for all texts that `normalizeKind` may take, or undefined for a kind that takes any. */
+export const patternOfKind = (kind: string): string | undefined => {
+  const all = forms.get(kind)?.map(([pattern]) => pattern);
+  return all === undefined ? undefined : patternWithDelimiters(all.join('|'), kind);
+};
+
+/** Anchors a pattern, and allows the characters around it that `trimDelimiters` removes. */
+export const patternWithDelimiters = (pattern: string, kind = ''): string =>
+  `^${delimiterPatterns(kind).join(`(?:${pattern})`)}$`;
+
+/** Returns what a word such as `yes` or `off` meant in YAML 1.1, or undefined for any other text. */
+export function parseBooleanWord(text: string): boolean | undefined {
+  if (/^(yes|on|y|true)$/i.test(text)) return true;
+  return /^(no|off|n|false)$/i.test(text) ? false : undefined;
+}

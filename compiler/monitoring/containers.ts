@@ -1,0 +1,155 @@
+import { bracketIpv6, hostPort } from '../contract/address.ts';
+import { type MonitoringKind, TOOL_DATA_FOLDERS, type ToolName } from '../contract/cluster-json.ts';
+import { type ComposeService, composeVolumes, confinedToolService, loggingAndLabels } from '../emit/compose.ts';
+import { embeddedFileMounts, GENERATED_NOTICE, type MountedFile, mountedFile } from '../emit/mounted-file.ts';
+import type { Cluster, ContainerFile, Host, MonitoringSettings } from '../model/cluster.ts';
+import { renderAlertRules } from './alerts.ts';
+import { nodesDashboard } from './nodes-dashboard.ts';
+import { overviewDashboard } from './overview-dashboard.ts';
+import { prometheusConfig, prometheusTargets } from './prometheus.ts';
+import { monitoringKinds, toolServiceName } from './tool-kinds.ts';
+
+/** Returns the services of Prometheus, Alertmanager and Grafana; none except on the monitoring host. */
+export function monitoringServices({ address, monitoring }: Host): (readonly [ToolName, ComposeService])[] {
+  if (monitoring === null) return [];
+  const own = {
+    prometheus: prometheus(address, monitoring),
+    alertmanager: alertmanager(address, monitoring),
+    grafana: grafana(address, monitoring),
+  };
+  return monitoringKinds.map(kind => [toolServiceName(kind), { ...commonSettings(kind), ...own[kind] }]);
+}
+
+const commonSettings = (kind: MonitoringKind): ComposeService => ({
+  ...confinedToolService(kind),
+  // If the machine runs out of memory, the kernel kills these first, and not StarRocks.
+  oom_score_adj: 1000,
+  restart: 'unless-stopped',
+  stop_grace_period: '60s',
+  ...loggingAndLabels(toolServiceName(kind), kind.toUpperCase()),
+});
+
+const dataOf = (kind: MonitoringKind): string => `./data/${kind}:${TOOL_DATA_FOLDERS[kind]}`;
+
+const prometheus = (address: string, { ports, retention }: MonitoringSettings): ComposeService => ({
+  command: [
+    '--config.file=/etc/prometheus/prometheus.yml',
+    // New rules and targets need no restart.
+    '--config.auto-reload',
+    `--storage.tsdb.path=${TOOL_DATA_FOLDERS.prometheus}`,
+    `--storage.tsdb.retention.time=${retention}`,
+    ...listen(address, ports.prometheus),
+  ],
+  volumes: ['./conf/prometheus:/etc/prometheus:ro', dataOf('prometheus')],
+});
+
+const alertmanager = (address: string, monitoring: MonitoringSettings): ComposeService => ({
+  command: [
+    `--config.file=${CONFIG}`,
+    `--storage.path=${TOOL_DATA_FOLDERS.alertmanager}`,
+    // Turn off clustering: there is only one Alertmanager.
+    '--cluster.listen-address=',
+    ...listen(address, monitoring.ports.alertmanager),
+  ],
+  volumes: [...composeVolumes(alertmanagerFiles(monitoring)), dataOf('alertmanager')],
+});
+
+const CONFIG = '/etc/alertmanager/alertmanager.yml';
+
+/** Tells whether cluster.yaml says who gets the alerts. */
+export const sendsAlerts = ({ alertmanager_files }: MonitoringSettings): boolean =>
+  alertmanager_files.some(({ target }) => target === CONFIG);
+
+const alertmanagerFiles = (monitoring: MonitoringSettings): readonly ContainerFile[] =>
+  sendsAlerts(monitoring) ? monitoring.alertmanager_files : [NO_RECEIVER_CONFIG, ...monitoring.alertmanager_files];
+
+/** Alertmanager does not start without a receiver. */
+const NO_RECEIVER_CONFIG: ContainerFile = {
+  target: CONFIG,
+  source: './files/alertmanager/conf/alertmanager.yml',
+  text: `# Nobody gets the alerts: cluster.yaml has no alertmanager.yml under \`monitoring.alertmanager_files\`.
+route: { receiver: nobody }
+receivers: [{ name: nobody }]
+`,
+};
+
+/**
+ * Listens only on the host's cluster address, because Prometheus and Alertmanager have no login. Links in notifications
+ * begin with the external URL.
+ */
+const listen = (address: string, port: number): string[] => [
+  `--web.listen-address=${hostPort(address, port)}`,
+  `--web.external-url=http://${hostPort(address, port)}/`,
+];
+
+const grafana = (address: string, { ports }: MonitoringSettings): ComposeService => ({
+  environment: Object.entries({
+    GF_SERVER_HTTP_ADDR: address,
+    GF_SERVER_DOMAIN: bracketIpv6(address),
+    GF_SERVER_HTTP_PORT: `${ports.grafana}`,
+    GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: `${PROVISIONING}/dashboards/overview.json`,
+    // Docker passes the machine's HTTP proxy to every container, and that proxy may not reach this address.
+    NO_PROXY: address,
+    // Anonymous users may view. Logins are off, so there is no password to manage.
+    GF_AUTH_ANONYMOUS_ENABLED: 'true',
+    GF_AUTH_DISABLE_LOGIN_FORM: 'true',
+    GF_AUTH_BASIC_ENABLED: 'false',
+    GF_SECURITY_DISABLE_INITIAL_ADMIN_CREATION: 'true',
+    // The machine may have no way to the internet.
+    GF_PLUGINS_PREINSTALL_DISABLED: 'true',
+    GF_ANALYTICS_REPORTING_ENABLED: 'false',
+    GF_ANALYTICS_CHECK_FOR_UPDATES: 'false',
+    GF_ANALYTICS_CHECK_FOR_PLUGIN_UPDATES: 'false',
+    GF_NEWS_NEWS_FEED_ENABLED: 'false',
+  }).map(([name, value]) => `${name}=${value}`),
+  volumes: [
+    `./conf/grafana/datasources:${PROVISIONING}/datasources:ro`,
+    `./conf/grafana/dashboards:${PROVISIONING}/dashboards:ro`,
+    dataOf('grafana'),
+  ],
+});
+
+const PROVISIONING = '/etc/grafana/provisioning';
+
+/**
+ * Returns the files that these containers mount. A file without a service is read again whenever it changes, so it
+ * restarts nothing.
+ */
+export function monitoringMounts(cluster: Cluster, { address, monitoring }: Host): MountedFile[] {
+  if (monitoring === null) return [];
+  const { ports } = monitoring;
+
+  return [
+    mountedFile('conf/prometheus/prometheus.yml', prometheusConfig(cluster, hostPort(address, ports.alertmanager))),
+    mountedFile('conf/prometheus/targets.yml', prometheusTargets(cluster)),
+    mountedFile('conf/prometheus/alerts.yml', renderAlertRules(cluster)),
+    ...embeddedFileMounts(alertmanagerFiles(monitoring), 'starrocks-alertmanager'),
+    mountedFile(
+      'conf/grafana/datasources/prometheus.yml',
+      dataSource(`http://${hostPort(address, ports.prometheus)}`),
+      'starrocks-grafana',
+    ),
+    mountedFile('conf/grafana/dashboards/starrocks.yml', PROVIDER, 'starrocks-grafana'),
+    mountedFile('conf/grafana/dashboards/overview.json', overviewDashboard(cluster)),
+    mountedFile('conf/grafana/dashboards/nodes.json', nodesDashboard(cluster)),
+  ];
+}
+
+const dataSource = (url: string): string => `# ${GENERATED_NOTICE}
+apiVersion: 1
+datasources:
+  - name: Prometheus
+    type: prometheus
+    access: proxy
+    url: ${url}
+    isDefault: true
+    jsonData: { timeInterval: 15s }
+`;
+
+const PROVIDER = `# ${GENERATED_NOTICE}
+apiVersion: 1
+providers:
+  - name: StarRocks
+    type: file
+    options: { path: ${PROVISIONING}/dashboards }
+`;

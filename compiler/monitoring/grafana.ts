@@ -1,0 +1,333 @@
+/** Grafana dashboards and their panels, valid by Grafana's own schema (grafana/grafana-foundation-sdk, jsonschema/). */
+
+import { GENERATED_NOTICE } from '../emit/mounted-file.ts';
+import { sha256 } from '../emit/sha256.ts';
+
+export interface PanelQuery {
+  readonly expr: string;
+  /** `{{label}}` stands for the value of a label. */
+  readonly legend?: string;
+}
+
+interface Panel {
+  readonly type: 'stat' | 'timeseries' | 'table' | 'state-timeline';
+  readonly title: string;
+  /** Shown when the mouse is over the title. */
+  readonly description: string;
+  readonly queries: readonly PanelQuery[];
+  /** Prometheus answers with one value for each series, and not with their history. */
+  readonly instant: boolean;
+  readonly options: object;
+  readonly fieldConfig: { readonly defaults: object; readonly overrides: readonly object[] };
+  readonly transformations?: readonly object[];
+}
+
+interface PanelTexts {
+  readonly title: string;
+  readonly description: string;
+}
+
+type Color = 'green' | 'yellow' | 'orange' | 'red' | 'blue' | 'gray';
+
+/** A coloured text that is shown instead of a value. */
+interface ValueLabel {
+  readonly text: string;
+  readonly color: Color;
+}
+
+const UNKNOWN: ValueLabel = { text: 'Unknown', color: 'orange' };
+
+/** The value from which a number gets each colour. */
+type ColorThresholds = Readonly<Partial<Record<'yellow' | 'red', number>>>;
+
+const thresholds = ({ yellow, red }: ColorThresholds): object => ({
+  mode: 'absolute',
+  steps: [
+    { value: null, color: 'green' },
+    ...(yellow === undefined ? [] : [{ value: yellow, color: 'yellow' }]),
+    ...(red === undefined ? [] : [{ value: red, color: 'red' }]),
+  ],
+});
+
+/**
+ * Shows the newest value in large type on a coloured background.
+ * @param of.show `name` shows the legend instead of the value
+ * @param of.none the label for a missing value, which Grafana would otherwise show in green
+ * @param of.words labels that replace certain values; they are shown without the unit
+ */
+export function statPanel(
+  of: PanelTexts & {
+    readonly query: PanelQuery;
+    readonly steps?: ColorThresholds;
+    readonly unit?: string;
+    readonly show?: 'value' | 'name';
+    readonly none?: ValueLabel;
+    readonly words?: Readonly<Record<number, ValueLabel>>;
+  },
+): Panel {
+  const { title, description, query, steps = {}, unit = 'none', show = 'value', none = UNKNOWN, words = {} } = of;
+  const mappings = [
+    { type: 'special', options: { match: 'null+nan', result: none } },
+    { type: 'value', options: words },
+  ];
+  return {
+    type: 'stat',
+    title,
+    description,
+    queries: [query],
+    instant: true,
+    options: {
+      colorMode: 'background',
+      graphMode: 'none',
+      justifyMode: 'center',
+      textMode: show,
+      orientation: 'auto',
+      wideLayout: true,
+      showPercentChange: false,
+      percentChangeColorMode: 'standard',
+      reduceOptions: { calcs: ['lastNotNull'] },
+    },
+    fieldConfig: { defaults: { unit, mappings, thresholds: thresholds(steps) }, overrides: [] },
+  };
+}
+
+const tooltip = { mode: 'multi', sort: 'desc' };
+
+const LEGENDS = {
+  list: { displayMode: 'list', placement: 'bottom', showLegend: true, calcs: [] },
+  /**
+   * A table next to the graph, with the highest value first, so that the node to look at is on top. It needs half the
+   * width of the page.
+   */
+  ranking: {
+    displayMode: 'table',
+    placement: 'right',
+    showLegend: true,
+    calcs: ['lastNotNull'],
+    sortBy: 'Last *',
+    sortDesc: true,
+  },
+};
+
+/**
+ * Draws lines over time, from 0 up.
+ * @param of.colors of the lines with these legends; Grafana chooses those of all others
+ */
+export const timeSeriesPanel = (
+  of: PanelTexts & {
+    readonly queries: readonly PanelQuery[];
+    readonly unit: string;
+    readonly max?: number;
+    readonly colors?: Readonly<Record<string, Color>>;
+    readonly legend?: keyof typeof LEGENDS;
+  },
+): Panel => ({
+  type: 'timeseries',
+  title: of.title,
+  description: of.description,
+  queries: of.queries,
+  instant: false,
+  options: { legend: LEGENDS[of.legend ?? 'list'], tooltip },
+  fieldConfig: {
+    defaults: {
+      unit: of.unit,
+      // Numbers without a unit count something.
+      ...(of.unit === 'none' ? { decimals: 0 } : {}),
+      min: 0,
+      ...(of.max === undefined ? {} : { max: of.max }),
+      custom: { lineWidth: 1, showPoints: 'never' },
+    },
+    overrides: Object.entries(of.colors ?? {}).map(([name, fixedColor]) =>
+      override(name, { color: { mode: 'fixed', fixedColor } }),
+    ),
+  },
+});
+
+/** @param name title of a column, or legend of a line */
+const override = (name: string, properties: Readonly<Record<string, unknown>>): object => ({
+  matcher: { id: 'byName', options: name },
+  properties: Object.entries(properties).map(([id, value]) => ({ id, value })),
+});
+
+interface Column {
+  readonly title: string;
+  /** In pixels. The columns without it share what is left. */
+  readonly width?: number;
+  /** The background colour of a cell, by its value. */
+  readonly colors?: Readonly<Record<string, Color>>;
+}
+
+/**
+ * Shows the labels of each series as a row.
+ * @param of.columns by label
+ * @param of.sortedBy the title of a column
+ */
+export const labelTablePanel = (
+  of: PanelTexts & {
+    readonly query: PanelQuery;
+    readonly columns: Readonly<Record<string, Column>>;
+    readonly sortedBy: string;
+    readonly none: string;
+  },
+): Panel => ({
+  type: 'table',
+  title: of.title,
+  description: of.description,
+  queries: [of.query],
+  instant: true,
+  options: { frameIndex: 0, showHeader: true, sortBy: [{ displayName: of.sortedBy, desc: false }] },
+  fieldConfig: { defaults: { noValue: of.none }, overrides: Object.values(of.columns).map(columnOverride) },
+  transformations: [
+    { id: 'filterFieldsByName', options: { include: { names: Object.keys(of.columns) } } },
+    {
+      id: 'organize',
+      options: {
+        indexByName: Object.fromEntries(Object.keys(of.columns).map((name, index) => [name, index])),
+        renameByName: Object.fromEntries(Object.entries(of.columns).map(([name, { title }]) => [name, title])),
+      },
+    },
+  ],
+});
+
+/** Styles a column. It resets `noValue`, or empty cells would show the text that is meant for an empty table. */
+function columnOverride({ title, width, colors = {} }: Column): object {
+  const options = Object.fromEntries(Object.entries(colors).map(([value, color]) => [value, { color }]));
+  return override(title, {
+    noValue: '',
+    mappings: [{ type: 'value', options }],
+    ...(width === undefined ? {} : { 'custom.width': width }),
+    ...(Object.keys(colors).length === 0 ? {} : { 'custom.cellOptions': { type: 'color-background' } }),
+  });
+}
+
+/**
+ * Draws a bar for each series: green while it is 1, red while it is 0.
+ * @param of.query must find something: Grafana shows "Data does not have a time field" otherwise, whatever noValue says
+ */
+export const upDownTimelinePanel = (of: PanelTexts & { readonly query: PanelQuery }): Panel => ({
+  type: 'state-timeline',
+  title: of.title,
+  description: of.description,
+  queries: [of.query],
+  instant: false,
+  options: { showValue: 'never', rowHeight: 0.8, legend: { ...LEGENDS.list, showLegend: false }, tooltip },
+  fieldConfig: {
+    defaults: {
+      mappings: [
+        {
+          type: 'value',
+          options: { 0: { text: 'down', color: 'red', index: 0 }, 1: { text: 'up', color: 'green', index: 1 } },
+        },
+      ],
+      custom: { fillOpacity: 80, lineWidth: 0 },
+    },
+    overrides: [],
+  },
+});
+
+export interface DashboardRow {
+  /** In Grafana's units of 30 pixels. */
+  readonly height: number;
+  /** Side by side, each as wide as the others. */
+  readonly panels: readonly Panel[];
+}
+
+interface Dashboard {
+  /** Identifies the dashboard in its URL: at most 40 letters, digits and hyphens. */
+  readonly uid: string;
+  readonly title: string;
+
+  readonly rows: readonly DashboardRow[];
+  /** A variable that chooses among the values of a label. */
+  readonly choice?: { readonly name: string; readonly label: string; readonly values: string };
+  readonly link: { readonly title: string; readonly uid: string };
+}
+
+const SOURCE = { type: 'prometheus', uid: '${source}' };
+
+/** Grafana's grid has 24 columns. */
+const COLUMNS = 24;
+
+/** Returns a dashboard as JSON that Grafana imports or provisions. It takes its data from any Prometheus there. */
+export function renderDashboard({ uid, title, rows, choice, link }: Dashboard): string {
+  const value = {
+    uid,
+    title,
+    description: GENERATED_NOTICE,
+    tags: ['starrocks'],
+    schemaVersion: 39,
+    editable: true,
+    graphTooltip: 1,
+    refresh: '30s',
+    time: { from: 'now-3h', to: 'now' },
+    links: [linkTo(link)],
+    annotations: { list: [] },
+    templating: { list: [SOURCE_CHOICE, ...(choice === undefined ? [] : [labelChoice(choice)])] },
+    panels: layOutPanels(rows),
+  };
+  return `${JSON.stringify(value, null, 2)}\n`;
+}
+
+const SOURCE_CHOICE = { type: 'datasource', name: 'source', label: 'Prometheus', query: 'prometheus' };
+
+const labelChoice = ({ name, label, values }: NonNullable<Dashboard['choice']>): object => ({
+  type: 'query',
+  name,
+  label,
+  datasource: SOURCE,
+  query: values,
+  definition: values,
+  refresh: 2,
+  sort: 1,
+  multi: true,
+  includeAll: true,
+  allValue: '.*',
+  current: { text: ['All'], value: ['$__all'] },
+});
+
+const linkTo = ({ title, uid }: Dashboard['link']): object => ({
+  type: 'link',
+  title,
+  url: `/d/${uid}`,
+  icon: 'dashboard',
+  tooltip: '',
+  tags: [],
+  asDropdown: false,
+  targetBlank: false,
+  includeVars: true,
+  keepTime: true,
+});
+
+function layOutPanels(rows: readonly DashboardRow[]): object[] {
+  const panels: object[] = [];
+  let y = 0;
+  for (const { height, panels: inRow } of rows) {
+    const w = Math.floor(COLUMNS / inRow.length);
+    for (const [index, panel] of inRow.entries())
+      panels.push(panelJson(panel, panels.length + 1, { x: index * w, y, w, h: height }));
+    y += height;
+  }
+  return panels;
+}
+
+function panelJson({ queries, instant, ...panel }: Panel, id: number, gridPos: object): object {
+  const format = panel.type === 'table' ? 'table' : 'time_series';
+  const targets = queries.map(({ expr, legend }, index) => ({
+    refId: String.fromCharCode('A'.charCodeAt(0) + index),
+    datasource: SOURCE,
+    expr,
+    ...(legend === undefined ? {} : { legendFormat: legend }),
+    format,
+    instant,
+    range: !instant,
+  }));
+  return { id, ...panel, gridPos, datasource: SOURCE, targets };
+}
+
+/**
+ * Returns the Grafana uids of a cluster's two dashboards. They use a hash, because the cluster's name may be too long.
+ */
+export function dashboardUids(cluster: string): { readonly overview: string; readonly nodes: string } {
+  const key = sha256(cluster).slice(0, 12);
+  return { overview: `starrocks-overview-${key}`, nodes: `starrocks-nodes-${key}` };
+}

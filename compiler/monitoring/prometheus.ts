@@ -1,0 +1,72 @@
+import { hostPort } from '../contract/address.ts';
+import { GENERATED_NOTICE } from '../emit/mounted-file.ts';
+import { beServiceName } from '../emit/service-folders.ts';
+import type { Cluster, Host } from '../model/cluster.ts';
+
+const BY_HAND = `# To try it: prometheus --config.file=prometheus.yml
+# For a Prometheus that runs already, copy the job and the rule file into its configuration, with absolute paths.
+`;
+
+/**
+ * Returns prometheus.yml, a whole configuration. Its paths are relative to the file.
+ * @param alertmanager host and port of the Alertmanager that the deploy runs; null for the copy in monitoring/
+ */
+export const prometheusConfig = ({ name, backup }: Cluster, alertmanager: string | null): string =>
+  `# ${GENERATED_NOTICE}
+${alertmanager === null ? BY_HAND : ''}global:
+  evaluation_interval: 15s
+
+scrape_configs:
+  - job_name: ${JSON.stringify(`starrocks-${name}`)}
+    scrape_interval: 15s
+    file_sd_configs:
+      - files: [targets.yml]
+
+rule_files: [alerts.yml${backup === null ? '' : ", 'backups*.yml'"}]
+${alertmanager === null ? '' : alerting(alertmanager)}`;
+
+const alerting = (alertmanager: string): string => `
+alerting:
+  alertmanagers:
+    - static_configs:
+        - targets: [${JSON.stringify(alertmanager)}]
+`;
+
+const HEADER = `# ${GENERATED_NOTICE}
+# Every FE and BE, for file_sd_configs. Prometheus reads the file again whenever it changes.
+`;
+
+/** Returns monitoring/targets.yml. A target has two lines, so that a new machine is a small difference in git. */
+export const prometheusTargets = (cluster: Cluster): string =>
+  `${HEADER}${cluster.hosts.flatMap(targetsOf(cluster)).join('')}`;
+
+const targetsOf =
+  ({ name, fe_ports }: Cluster) =>
+  (host: Host): string[] => {
+    const common = { cluster: name, host: host.address };
+    // The alerts leave out nodes with the label `maintenance`.
+    const more = {
+      ...(host.labels.location !== null && { location: host.labels.location }),
+      ...(host.maintenance ? { maintenance: 'true' } : {}),
+    };
+    const fe =
+      host.fe === null
+        ? []
+        : [target(host, fe_ports.http_port, { ...common, service: 'starrocks-fe', role: host.fe.role, ...more })];
+    const bes = host.be.map(({ index, ports }) =>
+      target(host, ports.be_http_port, {
+        ...common,
+        service: beServiceName(index),
+        role: 'be',
+        // The leader's metrics name a BE like this.
+        backend: hostPort(host.address, ports.heartbeat_service_port),
+        ...more,
+      }),
+    );
+    return [...fe, ...bes];
+  };
+
+function target({ address }: Host, port: number, labels: Readonly<Record<string, string>>): string {
+  const listed = Object.entries(labels).map(([name, value]) => `${name}: ${JSON.stringify(value)}`);
+  return `- targets: [${JSON.stringify(hostPort(address, port))}]\n  labels: { ${listed.join(', ')} }\n`;
+}

@@ -1,0 +1,143 @@
+import { seriesOf } from './compare.ts';
+import names from './conf-names.json' with { type: 'json' };
+import { FE_CONF_KEYS, feDefaultsOfAllSeries } from './fe-default.ts';
+import table from './variable-defaults.json' with { type: 'json' };
+
+/** The keys of cluster.yaml that hold the lines of a conf file. */
+export type ConfFile = 'fe_conf' | 'be_conf';
+
+/** The keys of be.conf that config.h of 4.1 declares as integers, with their width. */
+const bitsOfBe: ReadonlyMap<string, bigint> = new Map([
+  ...names.be_int16.map(name => [name, 16n] as const),
+  ...names.be_int32.map(name => [name, 32n] as const),
+  ...names.be_int64.map(name => [name, 64n] as const),
+]);
+
+/**
+ * Every key that fe.conf and be.conf have had since 3.3, and every variable of SQL sessions (Config.java, config.h and
+ * SessionVariable.java, up to 4.2). Patch releases bring new keys, so a name that is missing here may still be right.
+ */
+export const knownConfKeys: Readonly<Record<ConfFile, ReadonlySet<string>>> = {
+  fe_conf: new Set([...FE_CONF_KEYS, ...names.fe]),
+  be_conf: new Set([...bitsOfBe.keys(), ...names.be_numbers, ...names.be_truths, ...names.be_others]),
+};
+
+/** The names of session variables, except those that are also keys of a conf file. */
+export const sessionVariables: ReadonlySet<string> = new Set(names.session);
+
+/** The kinds of values that StarRocks reads in its own way. `memory` is `10G` or a percentage. */
+export type ConfValueKind = 'truth' | 'whole' | 'number' | 'memory';
+
+/** Hours of the day, which the FE reads as text. */
+const FE_TEXT_KEYS = new Set(['consistency_check_start_time', 'consistency_check_end_time']);
+
+const feKinds: readonly (readonly [ConfValueKind, RegExp])[] = [
+  ['truth', /^(true|false)$/],
+  ['whole', /^-?\d+$/],
+  ['number', /^-?\d+(\.\d+)?$/],
+];
+
+const BE_KEYS_BY_TYPE = {
+  numbers: new Set(names.be_numbers),
+  truths: new Set(names.be_truths),
+  others: new Set(names.be_others),
+};
+
+/**
+ * Returns the kind of a key's values, or undefined if the key takes any text or is unknown. Sources: the defaults of an
+ * FE, and the types and names in config.h.
+ */
+export function confValueKind(file: ConfFile, name: string): ConfValueKind | undefined {
+  if (file === 'fe_conf') {
+    const byDefault = FE_TEXT_KEYS.has(name) ? [] : feDefaultsOfAllSeries(name);
+    return byDefault.length === 0 ? undefined : feKinds.find(([, form]) => byDefault.every(one => form.test(one)))?.[0];
+  }
+  if (bitsOfBe.has(name)) return 'whole';
+  if (BE_KEYS_BY_TYPE.truths.has(name)) return 'truth';
+  if (BE_KEYS_BY_TYPE.numbers.has(name))
+    return /(?<!^starlet_.*)_(percent|num|count|bytes|port)$/.test(name) ? 'whole' : 'number';
+  if (!BE_KEYS_BY_TYPE.others.has(name)) return undefined;
+  if (/^(datacache|block_cache)_(disk|mem)_size$|^storage_page_cache_limit$/.test(name)) return 'memory';
+  return /^(enable|disable|ignore)_|_enabled?$/.test(name) ? 'truth' : undefined;
+}
+
+const FE_INT32_KEYS: ReadonlySet<string> = new Set(names.fe_int);
+
+/**
+ * Returns the largest integer that a node accepts for a key. The FE's types come from the column `Type` that real FEs
+ * of 4.1 and 4.2 show.
+ */
+export function maxConfInteger(file: ConfFile, name: string): bigint {
+  const bits = file === 'be_conf' ? (bitsOfBe.get(name) ?? 64n) : FE_INT32_KEYS.has(name) ? 32n : 64n;
+  return 2n ** (bits - 1n) - 1n;
+}
+
+/**
+ * Keys for which an FE does not start with any value but `true` or `false` (ConfigBase.validateConfValue). For other
+ * boolean keys it reads such a value as false.
+ */
+export const STRICT_BOOLEAN_KEYS: ReadonlySet<string> = new Set(['http_request_ssl_verification_required']);
+
+/**
+ * The series whose SHOW GLOBAL VARIABLES, on a new cluster, gave the defaults. Values that depend on the machine are
+ * left out.
+ */
+const VARIABLE_DEFAULTS_SERIES = '4.1';
+const variableDefaults: ReadonlyMap<string, string> = new Map(Object.entries(table));
+
+/** Patch releases bring new variables, so a name that is missing here may still be right. */
+export const knownSqlVariables: ReadonlySet<string> = new Set([
+  ...variableDefaults.keys(),
+  ...sessionVariables,
+  'time_zone',
+]);
+
+/** Returns the value that a new cluster of this release has; undefined if that is not known. */
+export const sqlVariableDefault = (name: string, release: string): string | undefined =>
+  seriesOf(release) === VARIABLE_DEFAULTS_SERIES ? variableDefaults.get(name) : undefined;
+
+/** A new cluster sets these itself, so `= DEFAULT` would give them another value than it has (GlobalStateMgr.java). */
+export const VARIABLES_SET_AT_FOUNDING: ReadonlyMap<string, string> = new Map([['enable_adaptive_sink_dop', 'true']]);
+
+/** SET GLOBAL refuses these: they are read-only, or belong to one session (GlobalVariable.java, SessionVariable.java). */
+export const NON_GLOBAL_VARIABLES: ReadonlySet<string> = new Set([
+  'version',
+  'version_comment',
+  'license',
+  'language',
+  'system_time_zone',
+  'run_mode',
+  'enable_tde',
+  'lower_case_table_names',
+  'enable_table_name_case_insensitive',
+  'net_buffer_length',
+  'innodb_read_only',
+  'transaction_read_only',
+  'resource_group',
+  'catalog',
+  'warehouse',
+  'custom_query_id',
+]);
+
+/** Properties of a storage volume on S3 (CloudConfigurationConstants.java); the FE refuses a volume with others. */
+export const S3_VOLUME_PROPERTIES: readonly string[] = [
+  'access_key',
+  'secret_key',
+  'region',
+  'endpoint',
+  'iam_role_arn',
+  'external_id',
+  'enable_ssl',
+  'session_token',
+  'sts.region',
+  'sts.endpoint',
+  'use_instance_profile',
+  'use_aws_sdk_default_behavior',
+  'use_web_identity_token_file',
+  'enable_path_style_access',
+  'enable_partitioned_prefix',
+  'num_partitioned_prefix',
+].map(name => `aws.s3.${name}`);
+
+/** The first release whose sources this list does not cover. */
+export const S3_PROPERTIES_KNOWN_UNTIL = '4.2.0';

@@ -1,0 +1,121 @@
+import { compareReleases, isAtLeast, knownSeries, seriesOf } from './compare.ts';
+import {
+  DOWNGRADE_FLOORS,
+  type DowngradeFloor,
+  IRREVERSIBLE_SETTINGS,
+  type IrreversibleSetting,
+  RELEASE_SERIES,
+  UPGRADE_PREREQUISITES,
+} from './release-table.ts';
+
+export interface RequiredDetour {
+  /** A clause without a full stop. */
+  readonly why: string;
+  /** A sentence that says what to write into cluster.yaml instead, or what to do before. */
+  readonly instead: string;
+}
+
+/**
+ * Returns the reason why a node must not go from one release directly to the other, or null if it may.
+ * @param kind a BE may go back further than an FE, because only FEs write metadata
+ */
+export function requiredDetour(kind: 'fe' | 'be', from: string, to: string): RequiredDetour | null {
+  const up = compareReleases(from, to) < 0;
+  if (!areNeighbours(seriesOf(from), seriesOf(to))) {
+    return {
+      why: 'StarRocks goes from one minor release to the next, and leaves none out',
+      instead: `Write a release of the series ${up ? 'after' : 'before'} ${seriesOf(from)}, deploy, and go on from there.`,
+    };
+  }
+  if (up) return startTooLow(from, to);
+  return kind === 'be' ? null : (manualDowngrade(from, to) ?? belowFloor(from, to));
+}
+
+function areNeighbours(one: string, other: string): boolean {
+  if (one === other) return true;
+  const [a, b] = [one, other].map(name => RELEASE_SERIES.findIndex(series => series.name === name));
+  if (a !== undefined && b !== undefined && a >= 0 && b >= 0) return Math.abs(a - b) === 1;
+  // If a series is newer than the table, the next minor release of the same major release is its neighbour.
+  const [major, minor] = one.split('.').map(Number);
+  const [otherMajor, otherMinor] = other.split('.').map(Number);
+  return major === otherMajor && Math.abs((minor ?? 0) - (otherMinor ?? 0)) === 1;
+}
+
+function startTooLow(from: string, to: string): RequiredDetour | null {
+  if (seriesOf(from) === seriesOf(to)) return null;
+  const start = UPGRADE_PREREQUISITES.find(one => one.into === seriesOf(to) && !isAtLeast(from, one.lowest));
+  if (start === undefined) return null;
+  return {
+    why: `StarRocks asks for ${start.lowest} or a later release before ${start.into}`,
+    instead: `Write ${start.lowest} or a later release of ${seriesOf(from)}, deploy, and go on from there.`,
+  };
+}
+
+const manualDowngrade = (from: string, to: string): RequiredDetour | null =>
+  seriesOf(from) === '3.3' && seriesOf(to) === '3.2'
+    ? {
+        why: 'all schema changes must be finished and forgotten before 3.2 can read the metadata, which only a person can check',
+        instead: 'Follow StarRocks’ documentation of this downgrade by hand.',
+      }
+    : null;
+
+/** Returns the strictest floor for a downgrade from `from` to the series of `to`. */
+function floorOf(from: string, to: string): DowngradeFloor | undefined {
+  return DOWNGRADE_FLOORS.filter(({ since, into }) => isAtLeast(from, since) && into === seriesOf(to))
+    .sort((a, b) => compareReleases(a.lowest, b.lowest))
+    .at(-1);
+}
+
+function belowFloor(from: string, to: string): RequiredDetour | null {
+  const floor = floorOf(from, to);
+  if (floor === undefined || isAtLeast(to, floor.lowest)) return null;
+  return {
+    why: `from ${floor.since} on, metadata can be read by ${floor.lowest} and later only`,
+    instead: `Write ${floor.lowest} or a later release of ${floor.into}.`,
+  };
+}
+
+/**
+ * Returns null if an upgrade from `from` to `to` can be undone. Otherwise returns the lowest release of the old series
+ * that can still read the metadata once an FE has run `to`.
+ */
+export function lowestDowngradeTarget(from: string, to: string): string | null {
+  if (compareReleases(from, to) >= 0) return null;
+  const floor = floorOf(to, from);
+  return floor === undefined || isAtLeast(from, floor.lowest) ? null : floor.lowest;
+}
+
+/** Returns the settings of BEs that, once they were on in `from`, keep the cluster from going back to `to`. */
+export const settingsBlockingDowngrade = (from: string, to: string): readonly IrreversibleSetting[] =>
+  IRREVERSIBLE_SETTINGS.filter(({ since }) => isAtLeast(from, since) && !isAtLeast(to, since));
+
+/** Returns a sentence about a newer patch of the same series, or about the end of the series, or nothing. */
+export function patchAdvice(release: string): string[] {
+  const series = knownSeries(release);
+  if (series === undefined) return [];
+  const newer = compareReleases(release, series.newest) < 0;
+  if (series.maintained) {
+    return newer
+      ? [
+          `StarRocks ${series.newest} (${series.date}) is the newest patch of ${series.name}; cluster.yaml says ${release}.`,
+        ]
+      : [];
+  }
+  const next = RELEASE_SERIES[RELEASE_SERIES.indexOf(series) + 1]?.name;
+  const last = newer ? `its last patch is ${series.newest}` : 'this is its last patch';
+  return [`StarRocks ${series.name} gets no more fixes (${last}, of ${series.date}); the next series is ${next}.`];
+}
+
+/**
+ * Returns a warning if nobody can undo the upgrade once an FE runs the newer release, or null if there is a way back.
+ */
+export function downgradeWarning(from: string, to: string): string | null {
+  const lowest = lowestDowngradeTarget(from, to);
+  if (lowest === null) return null;
+  const newest = knownSeries(from)?.newest;
+  const known = newest !== undefined && isAtLeast(newest, lowest);
+  const first = known
+    ? `Upgrade to ${lowest} or a later release of ${seriesOf(from)} first`
+    : `No release of ${seriesOf(from)} that could read it is known yet (${lowest} is announced): wait for it`;
+  return `There is no way back from ${to} to ${from}: once an FE runs ${to}, only ${lowest} and later can read the metadata. ${first}, if you may want to go back.`;
+}

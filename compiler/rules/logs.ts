@@ -1,0 +1,97 @@
+import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import { type ConfLine, type ConfLines, confValueText } from '../schema/settings.ts';
+import { type ClusterDraft, checkEachHost } from './draft.ts';
+
+/** The log levels of an FE and of a BE (Log4jConfig.java, logconfig.cpp). Neither starts with any other level. */
+const FE_LOG_LEVELS = ['DEBUG', 'INFO', 'WARN', 'ERROR', 'FATAL'];
+const BE_LOG_LEVELS = ['INFO', 'WARNING', 'ERROR', 'FATAL'];
+
+/** Refuses a log level that only the other kind of node knows: `WARN` is for FEs, and `WARNING` for BEs. */
+export const checkLogLevel = (draft: ClusterDraft): SourceFinding[] =>
+  checkEachHost(draft, ({ fe_conf, be_conf }) => [
+    ...checkLevelLines(fe_conf, 'FE', FE_LOG_LEVELS),
+    ...checkLevelLines(be_conf, 'BE', BE_LOG_LEVELS),
+  ]);
+
+const checkLevelLines = (lines: ConfLines, node: 'FE' | 'BE', levels: readonly string[]): SourceFinding[] =>
+  lines.flatMap((line): SourceFinding[] => {
+    const written = confValueText(line.value);
+    if (line.name !== 'sys_log_level' || levels.includes(written.toUpperCase())) return [];
+    const meant = levels.find(level => level.startsWith('WARN') && /^warn(ing)?$/i.test(written));
+    return [
+      {
+        code: 'E_FORMAT',
+        at: line.value.at,
+        message: `\`${written}\` is not a log level of ${node === 'FE' ? 'an FE' : 'a BE'}, which would not start.`,
+        hint: meant === undefined ? `Write \`${levels.join('`, `')}\`.` : `Write \`${meant}\`.`,
+      },
+    ];
+  });
+
+interface Form {
+  readonly pattern: RegExp;
+  /** Completes `… must be`. */
+  readonly what: string;
+  readonly example: string;
+}
+
+/** An FE does not start with another roll interval, and writes no log file with another age (Log4jConfig.java). */
+const FE_RETENTION_FORMS: readonly (readonly [keys: RegExp, form: Form])[] = [
+  [
+    /_log_delete_age$/,
+    {
+      pattern: /^(?=\d)(\d{1,5}d)?(\d{1,5}h)?(\d{1,5}m)?(\d{1,5}s)?$/i,
+      what: 'a time in days or hours',
+      example: '7d',
+    },
+  ],
+  [/_log_roll_interval$/, { pattern: /^(DAY|HOUR)$/i, what: '`DAY` or `HOUR`', example: 'DAY' }],
+  [/log_roll_(num|size_mb)$/, { pattern: /^[1-9]\d{0,6}$/, what: 'a number above 0', example: '10' }],
+];
+
+/** A BE exits at startup with any other roll mode (logconfig.cpp). */
+const rollMode: Form = {
+  pattern: /^(TIME-DAY|TIME-HOUR|SIZE-MB-[1-9]\d{0,8})$/,
+  what: '`TIME-DAY`, `TIME-HOUR` or `SIZE-MB-` with a number',
+  example: 'SIZE-MB-512',
+};
+
+/** Checks how long the logs stay, and warns where a setting has no effect. */
+export const checkLogRetention = (draft: ClusterDraft): SourceFinding[] =>
+  checkEachHost(draft, ({ fe_conf, be_conf }) => [...checkFeRetention(fe_conf), ...checkBeRetention(be_conf)]);
+
+const checkFeRetention = (lines: ConfLines): SourceFinding[] =>
+  lines.flatMap(line => {
+    if (line.name === 'sys_log_roll_mode')
+      return [withoutEffect(line, 'an FE does not read it', 'Write `log_roll_size_mb` or `sys_log_roll_interval`.')];
+    const [, form] = FE_RETENTION_FORMS.find(([keys]) => keys.test(line.name)) ?? [];
+    return form === undefined ? [] : misformed(line, form);
+  });
+
+const checkBeRetention = (lines: ConfLines): SourceFinding[] =>
+  lines.flatMap(line => {
+    if (line.name === 'sys_log_roll_mode') return misformed(line, rollMode);
+    return /^sys_log_(roll_interval|delete_age)$/.test(line.name)
+      ? [withoutEffect(line, 'a BE does not read it', 'Write `sys_log_roll_mode` or `sys_log_roll_num`.')]
+      : [];
+  });
+
+function misformed(line: ConfLine, { pattern, what, example }: Form): SourceFinding[] {
+  const text = confValueText(line.value);
+  if (pattern.test(text)) return [];
+  return [
+    {
+      code: 'E_FORMAT',
+      at: line.value.at,
+      message: `\`${line.name}\` must be ${what}, but is \`${text}\`.`,
+      hint: `For example \`${line.name}: ${example}\`.`,
+    },
+  ];
+}
+
+const withoutEffect = ({ name, key }: ConfLine, why: string, hint: string): SourceFinding => ({
+  code: 'W_CONF_KEY',
+  at: key,
+  message: `\`${name}\` has no effect: ${why}.`,
+  hint,
+});

@@ -1,0 +1,89 @@
+import { type SourceFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
+import { bePortNames, EPHEMERAL_PORT_RANGE, fePortNames, isEphemeralPort } from '../ports/names.ts';
+import { schemaDefinitions } from '../schema/cluster-yaml.ts';
+import type { ConfLines } from '../schema/settings.ts';
+import { integerValue } from '../source/node.ts';
+import type { Located } from '../source/span.ts';
+import { type ClusterDraft, checkEachHost } from './draft.ts';
+
+/** Ports that StarRocks opens only if a conf file says so (Config.java, config.h), by their names there. */
+export type ConfPorts = Readonly<Record<string, Located<number>>>;
+
+const FE_CONF_PORTS = ['https_port', 'arrow_flight_port', 'cloud_native_meta_port'];
+const BE_CONF_PORTS = ['arrow_flight_port'];
+const HTTPS_DEFAULT = 8443;
+
+/** Returns the ports that an FE opens beside those of `defaults.ports`. */
+export function confPortsOfFe(lines: ConfLines): ConfPorts {
+  const written = portsAmong(lines, FE_CONF_PORTS);
+  const https = lines.find(({ name }) => name === 'enable_https');
+  const isOn = https?.value.kind === 'scalar' && https.value.value === true;
+  return isOn && written['https_port'] === undefined
+    ? { ...written, https_port: { value: HTTPS_DEFAULT, at: https.key } }
+    : written;
+}
+
+export const confPortsOfBe = (lines: ConfLines): ConfPorts => portsAmong(lines, BE_CONF_PORTS);
+
+/** Leaves out 0 and -1, with which a port stays closed. */
+const portsAmong = (lines: ConfLines, names: readonly string[]): ConfPorts =>
+  Object.fromEntries(
+    lines.flatMap(({ name, value }) => {
+      const port = names.includes(name) ? integerValue(value) : undefined;
+      return port === undefined || port.value < 1 || port.value > MAX_PORT ? [] : [[name, port] as const];
+    }),
+  );
+
+const MAX_PORT = 65_535;
+
+/** Refuses a port setting in `fe_conf` or `be_conf` whose value is not a port number. */
+export const checkConfPorts = (draft: ClusterDraft): SourceFinding[] =>
+  checkEachHost(draft, ({ fe_conf, be_conf }) => [
+    ...checkPortValues(fe_conf, FE_CONF_PORTS),
+    ...checkPortValues(be_conf, BE_CONF_PORTS),
+  ]);
+
+const checkPortValues = (lines: ConfLines, names: readonly string[]): SourceFinding[] =>
+  lines.flatMap(({ name, value }): SourceFinding[] => {
+    if (!names.includes(name)) return [];
+    const port = integerValue(value)?.value;
+    if (port !== undefined && port >= -1 && port <= MAX_PORT) return [];
+    const message = `\`${name}\` is not a port.`;
+    return [{ code: 'E_RANGE', at: value.at, message, hint: `Write a number from 1 to ${MAX_PORT}.` }];
+  });
+
+/** Warns of ports that Linux gives to outgoing connections: after a restart, a node may find its port taken. */
+export function checkEphemeralPorts({ fe_ports, hosts, monitoring, clients }: ClusterDraft): SourceFinding[] {
+  const all: Readonly<Record<string, Located<number> | undefined>>[] = [
+    fe_ports,
+    ...hosts.flatMap(({ fe_conf, be }) => [
+      confPortsOfFe(fe_conf),
+      ...be.flatMap(({ ports, conf }) => [ports, confPortsOfBe(conf)]),
+    ]),
+    monitoring?.ports ?? {},
+    { port: clients?.port, http_port: clients?.http_port },
+  ];
+  const wrong = all.flatMap(ports =>
+    Object.entries(ports).flatMap(([name, port]) =>
+      port !== undefined && isEphemeralPort(port.value) ? [[name, port] as const] : [],
+    ),
+  );
+  // All hosts have the ports of `defaults`.
+  const once = uniqueBy(wrong, ([, port]) => port.at.start);
+  const [first] = once;
+  if (first === undefined) return [];
+  const names = [...new Set(once.map(([name, { value }]) => `\`${name}\` ${value}`))];
+  const fixed = [...new Set(once.flatMap(([name]) => (IMMUTABLE_PORTS.has(name) ? [`\`${name}\``] : [])))];
+  return [
+    {
+      code: 'W_PORT_OF_CLIENTS',
+      at: first[1].at,
+      message: `Linux gives the ports ${EPHEMERAL_PORT_RANGE} to outgoing connections, so a node may find its port taken when it starts: ${names.join(', ')}.`,
+      hint: `Write lower ports before the first deploy${fixed.length === 0 ? '' : `: ${fixed.join(', ')} can never change later`}. For machines that run already, \`npm run doctor\` says how to reserve them.`,
+    },
+  ];
+}
+
+const IMMUTABLE_PORTS: ReadonlySet<string> = new Set(
+  [...fePortNames, ...bePortNames].filter(name => schemaDefinitions[name]['x-edit'].class === 'immutable'),
+);

@@ -1,0 +1,148 @@
+import { jsonField } from '../contract/unchecked-json.ts';
+import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import { type ConfLine, type ConfLines, confValueText } from '../schema/settings.ts';
+import type { Located, Span } from '../source/span.ts';
+
+const secretName =
+  /^(?!enable_).*(passwo?r?d|pwd|secret|(secret|access|shared|private|master)_key|(auth|sas)_token|_sk)$/i;
+
+/** Tells whether StarRocks keeps a secret under this key of fe.conf or be.conf, for example `ssl_keystore_password`. */
+const isSecretKey = (name: string): boolean => secretName.test(name);
+
+/** The name of an environment variable that holds a secret, as a pattern. */
+export const ENV_NAME_PATTERN = '[A-Z_][A-Z0-9_]*';
+const variable = new RegExp(`^${ENV_NAME_PATTERN}$`);
+
+/** StarRocks' own keys are in lower case, so a secret with a name in capitals is an environment variable of the container. */
+export const isEnvVariableName = (name: string): boolean => variable.test(name);
+
+/** The lines of `fe_secrets` or `be_secrets` that belong into the conf file. */
+export const confSecrets = (secrets: ConfLines): ConfLines => secrets.filter(({ name }) => !isEnvVariableName(name));
+
+/** The lines of `fe_secrets` or `be_secrets` that are environment variables. */
+export const envSecrets = (secrets: ConfLines): ConfLines => secrets.filter(({ name }) => isEnvVariableName(name));
+
+/** The environment variable that we propose for a secret: `AWS_S3_SECRET_KEY` for `aws.s3.secret_key`. */
+export const suggestEnvName = (name: string): string => name.toUpperCase().replaceAll(/\W/g, '_');
+
+export const isAwsAccessKey = (text: string): boolean => /^(AKIA|ASIA)[A-Z0-9]{16}$/.test(text);
+
+/** Further forms that only secrets have: a private key, a token of GitHub, a JSON web token, a login in a URL. */
+const secretForm = /-----BEGIN [A-Z ]*PRIVATE KEY|^gh[a-z]_\w{30,}$|^eyJ[\w-]+\.[\w-]+\.|:\/\/[^\s/:@]+:[^\s/@]+@/;
+
+const isCertainSecret = (name: string, value: string): boolean =>
+  isSecretKey(name) || isAwsAccessKey(value) || secretForm.test(value);
+
+/** The user of a URL may be a token. Azure's URLs have the name of a container in that place. */
+const urlWithUser = /(?<!(?:abfs|wasb)s?:)\/\/[^\s/]*@/;
+
+/** Also accepts likely secrets, but not a path: a variable such as GOOGLE_APPLICATION_CREDENTIALS only names a file. */
+const isLikelySecret = (name: string, value: string): boolean =>
+  isCertainSecret(name, value) || urlWithUser.test(value) || (/TOKEN|CREDENTIAL/.test(name) && !value.startsWith('/'));
+
+/** Finds `name=value` with a secret in JVM options or in a URL, such as `-Djavax.net.ssl.trustStorePassword=…`. */
+export const secretProperties = (text: string): (readonly [name: string, value: string])[] =>
+  [...text.matchAll(/(?<![\w.-])([\w.-]+)=(?=([^\s"']+))/g)]
+    .map(([, name = '', value = '']) => [name, value] as const)
+    .filter(([name, value]) => isLikelySecret(name.replaceAll('.', '_'), value));
+
+/** Returns the secrets in a setting or a variable: those of its properties, or else its whole value, or none. */
+export function secretsIn(name: string, value: string): string[] {
+  const parts = isSecretKey(name) ? [] : secretProperties(value).map(([, secret]) => secret);
+  return parts.length === 0 && isLikelySecret(name, value) ? [value] : parts;
+}
+
+/** Tells whether a setting or a variable may hold a secret. No page shows such a value, and no import writes it. */
+export const holdsSecret = (name: string, value: string): boolean => secretsIn(name, value).length > 0;
+
+/** Returns the value, or `…` if it may be a secret, because hints end up in logs. */
+export const hideIfSecret = (name: string, value: string): string => (holdsSecret(name, value) ? '…' : value);
+
+/** Tells whether a line of cluster.yaml holds a secret beyond doubt. A guess must not keep a file from compiling. */
+export const isSurelySecret = ({ name, value }: ConfLine): boolean => isCertainSecret(name, confValueText(value));
+
+/**
+ * Reports a secret without repeating it.
+ * @param way the hint for keeping it out of git. With it the finding is an error, without it a warning.
+ */
+export const secretInGitFinding = (name: string, at: Span, way?: string): SourceFinding => ({
+  code: way === undefined ? 'W_CONF_SECRET' : 'E_CONF_SECRET',
+  at,
+  message: `\`${name}\` holds a secret, and everybody who can read this repository can read it.`,
+  hint: `${way ?? 'Keep the repository private.'} If other people could read it before, change the secret.`,
+});
+
+const secretText = [
+  /-----BEGIN [A-Z ]*PRIVATE KEY-----/,
+  // A property of Hadoop, and a line of a properties file.
+  /<name>[^<]*(password|secret)[^<]*<\/name>\s*<value>[^<$]/i,
+  /^[\w.-]*(password|secret)[\w.-]*\s*[=:]\s*[^\s$]/im,
+];
+
+/** Tells whether the text of a configuration file holds a secret. */
+export const fileTextHasSecret = (text: string): boolean => secretText.some(sign => sign.test(text));
+
+/** Reports environment variables with a secret. @param owner the key that keeps them out of git */
+export const checkPlaintextEnvSecrets = (variables: ConfLines, owner: 'fe_secrets' | 'be_secrets'): SourceFinding[] =>
+  variables.flatMap(line => {
+    if (!isSurelySecret(line)) return [];
+    const way = isEnvVariableName(line.name)
+      ? `Write \`${owner}: { ${line.name}: ${line.name} }\` instead.`
+      : undefined;
+    return [secretInGitFinding(line.name, line.key, way)];
+  });
+
+/** Reports secrets in `fe_conf`, `be_conf` and the JVM options. */
+export const checkPlaintextConfSecrets = (
+  conf: ConfLines,
+  options: Located<string> | undefined,
+  kind: 'fe' | 'be',
+): SourceFinding[] => [
+  ...conf.flatMap(line =>
+    isSurelySecret(line)
+      ? [
+          secretInGitFinding(
+            line.name,
+            line.key,
+            `Write \`${kind}_secrets: { ${line.name}: ${suggestEnvName(line.name)} }\` instead.`,
+          ),
+        ]
+      : [],
+  ),
+  ...(options === undefined
+    ? []
+    : secretProperties(options.value).map(([name]) => secretInGitFinding(name, options.at))),
+];
+
+/** The output of the last compile. */
+export interface PreviousOutput {
+  /** Parsed JSON of cluster.json, or undefined. */
+  readonly json: unknown;
+  /** Returns the lines of all conf and Compose files. */
+  readonly conf: () => string;
+}
+
+/** A line of a conf file that holds its value itself, or a variable in a Compose file. */
+const LITERAL_SETTING = /^(?:([\w.]+) = (?!\$\{SECRET_)| +- ["']?(\w+)=)/gm;
+
+/**
+ * Turns the error about a secret into a warning if generated/ already has that setting, because the cluster runs with
+ * it. A new secret stays an error.
+ * @param text the file to which the findings refer
+ */
+export function downgradeKnownSecrets(
+  findings: readonly SourceFinding[],
+  text: string,
+  before: PreviousOutput,
+): SourceFinding[] {
+  if (!findings.some(({ code }) => code === 'E_CONF_SECRET')) return [...findings];
+  const known = new Set([...before.conf().matchAll(LITERAL_SETTING)].map(([, ofConf, variable]) => ofConf ?? variable));
+  for (const name of propertiesOf(before.json)) known.add(name);
+  return findings.map(one => {
+    const name = text.slice(one.at.start, one.at.end).replaceAll(/["']/g, '');
+    return one.code === 'E_CONF_SECRET' && known.has(name) ? { ...one, code: 'W_CONF_SECRET' } : one;
+  });
+}
+
+const propertiesOf = (json: unknown): string[] =>
+  ['shared_data', 'backup'].flatMap(bucket => Object.keys(jsonField(jsonField(json, bucket), 'properties') ?? {}));

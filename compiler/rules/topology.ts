@@ -1,0 +1,164 @@
+import type { DiagnosticCode } from '../diagnostics/code.ts';
+import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import { nearestMatch } from '../diagnostics/nearest.ts';
+import { plural } from '../diagnostics/wording.ts';
+import { addressKind, allAddressesValid, isHostCountKnown, isMachineAddress } from './addresses.ts';
+import { type ClusterDraft, type DraftHost, storageBesOf } from './draft.ts';
+
+/** Checks that master_host is one of the hosts and has a follower, because an observer cannot found a cluster. */
+export function checkMasterHost({ master_host, hosts }: ClusterDraft): SourceFinding[] {
+  if (master_host === undefined || !isMachineAddress(master_host.value) || hosts.length === 0) return [];
+  const { value, at } = master_host;
+  const host = hosts.find(({ address }) => address?.value === value);
+  // `checkHostAddresses` already reports a mix of names, IPv4 and IPv6.
+  const isAlike = hosts.some(({ address }) => addressKind(address?.value ?? '') === addressKind(value));
+  if (host === undefined && !(allAddressesValid(hosts) && isAlike)) return [];
+  if (host === undefined) {
+    const near = nearestMatch(
+      value,
+      hosts.flatMap(({ address }) => address?.value ?? []),
+    );
+    const hint =
+      near === undefined
+        ? 'Write the address of one of the hosts, or add this one to `hosts`.'
+        : `Did you mean ${near}?`;
+    return [{ code: 'E_MASTER_HOST', at, message: `\`master_host\` is ${value}, which is not among the hosts.`, hint }];
+  }
+  if (host.fe === 'follower') return [];
+  const carries = host.fe === null ? 'has no FE' : 'has an observer, which does not vote';
+  return [
+    {
+      code: 'E_MASTER_HOST',
+      at,
+      message: `\`master_host\` is ${value}, but that host ${carries}.`,
+      hint: 'Give it `fe: follower`, or name a host that has it.',
+      related: [{ at: host.at, message: 'this host' }],
+    },
+  ];
+}
+
+/**
+ * Warns about an even number of followers, because the cluster survives no more failures than with one less, and about
+ * more than seven, because every change of the metadata waits for a majority.
+ */
+export function checkFollowers({ hosts, hostsKey }: ClusterDraft): SourceFinding[] {
+  const followers = hosts.filter(({ fe }) => fe === 'follower').length;
+  const findings: SourceFinding[] = [];
+  if (!isHostCountKnown(hosts)) return findings;
+  if (followers > 0 && followers % 2 === 0) {
+    findings.push({
+      code: 'W_FOLLOWERS_EVEN',
+      at: hostsKey,
+      message: `The cluster has ${followers} followers and survives the loss of ${Math.ceil(followers / 2) - 1}, no more than with ${followers - 1}.`,
+      hint: 'Use an odd number, three or five; an FE with `fe: observer` answers queries without a vote.',
+    });
+  }
+  if (followers > 7) {
+    findings.push({
+      code: 'W_FOLLOWERS_MANY',
+      at: hostsKey,
+      message: `The cluster has ${followers} followers, and every metadata change waits for a majority of them.`,
+      hint: 'Three followers suffice, five survive the loss of two: write `defaults: { fe: none }` and `fe: follower` at those.',
+    });
+  }
+  return findings;
+}
+
+/**
+ * Refuses fewer BEs than replicas, because every CREATE TABLE would fail. The compiler never derives the number, so the
+ * hint names it.
+ */
+export function checkReplication({
+  hosts,
+  hostsKey,
+  default_replication_num,
+  isShared,
+}: ClusterDraft): SourceFinding[] {
+  if (isShared) return [];
+  const { value, at } = default_replication_num;
+  const backends = hosts.reduce((sum, host) => sum + storageBesOf(host).length, 0);
+  const machines = hosts.filter(host => storageBesOf(host).length > 0).length;
+  if (hosts.length === 0 || !isHostCountKnown(hosts)) return [];
+  if (backends === 0) {
+    return [
+      {
+        code: 'E_NO_BE',
+        at: hostsKey,
+        message: 'No host has a BE, so the cluster cannot store data.',
+        hint: 'Remove `be: none` from a host or from `defaults`.',
+      },
+    ];
+  }
+  if (value > backends) {
+    return [
+      {
+        code: 'E_REPLICATION',
+        at,
+        message: `\`default_replication_num\` is ${value}${at === hostsKey ? ' by default' : ''}, but the cluster has only ${plural(backends, 'BE')}.`,
+        hint: `Write \`default_replication_num: ${backends}\`, or add hosts.`,
+      },
+    ];
+  }
+  if (value <= machines) return [];
+  // StarRocks puts the replicas of a tablet on different machines, even if a machine has several BEs.
+  return [
+    {
+      code: 'W_REPLICATION_HOSTS',
+      at,
+      message: `\`default_replication_num\` is ${value}, but the BEs run on ${plural(machines, 'machine')}: StarRocks puts each replica on another machine.`,
+      hint: `Write \`default_replication_num: ${machines}\`, or add hosts.`,
+    },
+  ];
+}
+
+/** Refuses a host without a service, and finds settings of BEs that the host does not have. */
+export function checkServices({ hosts, monitoring, clients, shared_data }: ClusterDraft): SourceFinding[] {
+  const beside = new Set([monitoring?.host, ...(clients?.hosts ?? [])].map(host => host?.value));
+  return hosts.flatMap(host => [
+    ...surplusInstances(host),
+    ...(beside.has(host.address?.value) ? [] : checkHasService(host)),
+    // With `shared_data`, another rule refuses these ports.
+    ...(shared_data === undefined ? checkPortsWithoutBe(host) : []),
+  ]);
+}
+
+function checkPortsWithoutBe(host: DraftHost): SourceFinding[] {
+  if (host.ports === undefined || storageBesOf(host).length > 0) return [];
+  const message = `\`ports\` has no effect: ${host.address?.value ?? 'this host'} has no BE.`;
+  const hint = host.be.length > 0 ? 'Write the ports of the compute node under `cn.ports`.' : 'Delete the line.';
+  return [{ code: 'W_PORTS', at: host.ports, message, hint }];
+}
+
+function surplusInstances(host: DraftHost): SourceFinding[] {
+  const { surplus } = host;
+  if (surplus === undefined) return [];
+  const count = storageBesOf(host).length;
+  const message = `\`instances\` has an entry for BE ${count}, but \`count\` is ${count}, and the first BE is BE 0.`;
+  return [{ code: 'E_BE_INSTANCES', at: surplus, message, hint: 'Raise `count`, or delete the entry.' }];
+}
+
+function checkHasService({ fe, be, at, address }: DraftHost): SourceFinding[] {
+  if (fe !== null || be.length > 0) return [];
+  const message = `${address?.value ?? 'This host'} has no FE, no BE and no compute node.`;
+  return [{ code: 'E_NO_SERVICE', at, message, hint: 'Give it one of them, or delete the entry.' }];
+}
+
+/** Findings that count machines or add up memory. */
+const CLUSTER_WIDE_CODES: ReadonlySet<DiagnosticCode> = new Set<DiagnosticCode>([
+  ...(['E_REPLICATION', 'W_REPLICATION_HOSTS', 'E_NO_BE'] as const),
+  ...(['W_FOLLOWERS_EVEN', 'W_FOLLOWERS_MANY', 'E_MEMORY', 'W_MEMORY_SHARED'] as const),
+]);
+
+/** Errors that leave open what a line means. */
+const UNREADABLE_LINE_CODES: ReadonlySet<DiagnosticCode> = new Set<DiagnosticCode>([
+  ...(['E_YAML_SYNTAX', 'E_UNKNOWN_KEY', 'E_MISSING_KEY', 'E_TYPE', 'E_VALUE', 'E_FORMAT', 'E_ADDRESS'] as const),
+]);
+
+/**
+ * Drops findings about the whole cluster while any line is not understood. A user who followed them would lower the
+ * replicas or the memory because of a typo.
+ */
+export const dropPrematureAdvice = (findings: readonly SourceFinding[]): readonly SourceFinding[] =>
+  findings.some(({ code }) => UNREADABLE_LINE_CODES.has(code))
+    ? findings.filter(({ code }) => !CLUSTER_WIDE_CODES.has(code))
+    : findings;

@@ -1,0 +1,172 @@
+import type { SourceFinding } from '../diagnostics/diagnostic.ts';
+import { nearestMatch } from '../diagnostics/nearest.ts';
+import { hideIfSecret } from '../rules/secret-detection.ts';
+import { keyOfShortEntry } from '../source/line-mistakes.ts';
+import {
+  type MapEntry,
+  type MapNode,
+  mapEntryValues,
+  mapListItems,
+  type ScalarNode,
+  type YamlNode,
+} from '../source/node.ts';
+import type { Span } from '../source/span.ts';
+import schema from './keys.json' with { type: 'json' };
+import { isConfMappingKind, resolveSchemaRef, type SchemaNode, schemaOfKey, schemaTypes } from './keys.ts';
+import { guessFeRole, previewValue } from './suggestions.ts';
+
+/**
+ * Reads mappings whose keys hold a part of their value, such as `{address:192.168.1.12}` or `192.168.1.12: { fe: none }`,
+ * as they are meant, so that the mistake does not cause further errors.
+ * @returns the corrected file, and an error for each such mapping that shows what to write
+ */
+export function repairEntries(root: YamlNode): { root: YamlNode; findings: SourceFinding[] } {
+  const findings: SourceFinding[] = [];
+  return { root: repairNode(root, schema, findings), findings };
+}
+
+function repairNode(node: YamlNode, reference: SchemaNode, findings: SourceFinding[]): YamlNode {
+  const described = resolveSchemaRef(reference);
+  if (node.kind === 'scalar') return node;
+  if (node.kind === 'list') return mapListItems(node, item => repairNode(item, described.items ?? {}, findings));
+  const spaced = splitAtColons(node, findings);
+  const list = schemaTypes(described).includes('array')
+    ? listOf(spaced, resolveSchemaRef(described.items ?? {}), findings)
+    : null;
+  if (list !== null) return repairNode(list, described, findings);
+  const named = isConfMappingKind(described['x-kind'])
+    ? withoutEquals(rejoinAtCommas(spaced, findings), findings)
+    : withRequiredKey(spaced, described, findings);
+  return mapEntryValues(named, (value, name) => repairNode(value, schemaOfKey(described, name) ?? {}, findings));
+}
+
+/** Between braces, YAML reads `fe:observer` as one key without a value. */
+function splitAtColons(map: MapNode, findings: SourceFinding[]): MapNode {
+  const split = [...map.entries].map(([name, entry]): [string, MapEntry] => {
+    const [, key, value] = /^([\w.]+):([^\s:/].*|\/(?!\/).*)$/.exec(name) ?? [];
+    if (key === undefined || value === undefined || !isEmpty(entry.value)) return [name, entry];
+    return [key, { ...entry, value: scalar(value, entry.key) }];
+  });
+  const joined = split.filter(([name]) => !map.entries.has(name)).length;
+  if (joined === 0) return map;
+  const mended = { ...map, entries: new Map(split) };
+  findings.push({
+    code: 'E_YAML_SYNTAX',
+    at: map.at,
+    message: `A blank is missing after ${joined === 1 ? 'a colon' : `${joined} colons`}.`,
+    hint: `Write \`${fullInlineYaml(mended)}\`.`,
+  });
+  return mended;
+}
+
+/** Between braces, YAML reads `audit_log_modules: slow_query, query` as two keys, the second without a value. */
+function rejoinAtCommas(map: MapNode, findings: SourceFinding[]): MapNode {
+  const entries: [string, MapEntry][] = [];
+  const joined = new Map<string, ScalarNode>();
+  for (const [name, entry] of map.entries) {
+    const [owner, before] = entries.at(-1) ?? [];
+    if (owner === undefined || !entry.isBare || !isEmpty(entry.value) || !isUnquoted(before?.value)) {
+      entries.push([name, entry]);
+      continue;
+    }
+    const { source, at } = joined.get(owner) ?? before.value;
+    const comma = entry.key.start - at.end > 1 ? ', ' : ',';
+    joined.set(owner, scalar(`${source}${comma}${name}`, { start: at.start, end: entry.key.end }));
+  }
+  for (const [name, { source, at }] of joined)
+    findings.push({
+      code: 'E_YAML_SYNTAX',
+      at,
+      message: `Between braces, a comma ends the value of \`${name}\`, and YAML reads the rest as keys without values.`,
+      hint: `Put the whole value in quotes: \`${name}: "${hideIfSecret(name, source)}"\`. If a key follows the comma, give it a colon and a value.`,
+    });
+  return joined.size === 0
+    ? map
+    : mapEntryValues({ ...map, entries: new Map(entries) }, (value, name) => joined.get(name) ?? value);
+}
+
+/** People copy `key = x` from a conf file as `key: = x`. StarRocks would then get the value `= x`. */
+const withoutEquals = (map: MapNode, findings: SourceFinding[]): MapNode =>
+  mapEntryValues(map, (value, name) => {
+    const [, meant] = isUnquoted(value) ? (/^= *(\S.*)$/.exec(value.source) ?? []) : [];
+    if (meant === undefined) return value;
+    findings.push({
+      code: 'E_FORMAT',
+      at: value.at,
+      message: `The value of \`${name}\` begins with \`=\`, which StarRocks would read as a part of it.`,
+      hint: `Write \`${name}: ${hideIfSecret(name, meant)}\`. If the \`=\` belongs to the value, put the value in quotes.`,
+    });
+    return scalar(meant, value.at);
+  });
+
+/** The span of a quoted value includes the quotes, so it is longer than the text. */
+const isUnquoted = (node: YamlNode | undefined): node is ScalarNode =>
+  node?.kind === 'scalar' && node.source.length === node.at.end - node.at.start;
+
+/** Reads machines or folders that are keys of one mapping, as in an inventory of Ansible, as a list. */
+function listOf(map: MapNode, item: SchemaNode, findings: SourceFinding[]): YamlNode | null {
+  const [identity = ''] = item.required ?? [];
+  const names = [...map.entries];
+  if (names.length === 0 || !names.every(([name]) => keyOfShortEntry(name) === identity)) return null;
+  const items = names.map(([name, { key, value }]): YamlNode => {
+    const entry: MapNode = { kind: 'map', at: key, entries: new Map([[name, { key, value }]]) };
+    return isEmpty(value) && schemaTypes(item).includes('string')
+      ? scalar(name, key)
+      : withRequiredKey(entry, item, []);
+  });
+  const shown = items.slice(0, 3).map(fullInlineYaml);
+  findings.push({
+    code: 'E_TYPE',
+    at: map.at,
+    message: `This is a list: each \`${identity}\` begins an entry of its own.`,
+    hint:
+      items.length > shown.length
+        ? `Write ${shown.map(one => `\`- ${one}\``).join(', ')} and so on, each on a line.`
+        : `Write \`[${shown.join(', ')}]\`.`,
+  });
+  return { kind: 'list', at: map.at, items };
+}
+
+/** Adds the key that an entry lacks, if its value was written as a key: `- 192.168.1.12: { fe: observer }`. */
+function withRequiredKey(
+  map: MapNode,
+  { required = [], properties = {} }: SchemaNode,
+  findings: SourceFinding[],
+): MapNode {
+  const [identity = ''] = required;
+  const found = [...map.entries].filter(([name]) => keyOfShortEntry(name) === identity);
+  const [[name, { key, value }] = [undefined, { key: map.at, value: map }]] = found;
+  if (name === undefined || found.length > 1 || map.entries.has(identity)) return map;
+  const others = [...map.entries].filter(([other]) => other !== name);
+  const inner = value.kind === 'map' ? [...value.entries] : settingOf(value, properties);
+  const mended = { ...map, entries: new Map([[identity, { key, value: scalar(name, key) }], ...others, ...inner]) };
+  findings.push({
+    code: 'E_MISSING_KEY',
+    at: map.at,
+    message: `\`${name}\` is written as a key, but is the \`${identity}\` of this entry.`,
+    hint: `Write \`- ${fullInlineYaml(mended)}\`.`,
+  });
+  return mended;
+}
+
+/** Finds the setting that a single word means: `observer` is a value of `fe`, and `SSD` one of `medium`. */
+function settingOf(value: YamlNode, properties: Readonly<Record<string, SchemaNode>>): [string, MapEntry][] {
+  if (value.kind !== 'scalar' || isEmpty(value)) return [];
+  for (const [name, reference] of Object.entries(properties)) {
+    const { enum: words = [] } = resolveSchemaRef(reference);
+    const word = nearestMatch(value.source, words, 1) ?? (name === 'fe' ? guessFeRole(value.source) : undefined);
+    if (word !== undefined) return [[name, { key: value.at, value: scalar(word, value.at) }]];
+  }
+  return [];
+}
+
+const isEmpty = (node: YamlNode): boolean => node.kind === 'scalar' && node.value === null;
+
+/** Returns the node that YAML would make of this unquoted text. */
+function scalar(source: string, at: Span): ScalarNode {
+  const number = /^\d+(\.\d+)?$/.test(source) ? Number(source) : undefined;
+  const truth = /^(true|false)$/.test(source) ? source === 'true' : undefined;
+  return { kind: 'scalar', at, value: truth ?? number ?? source, source };
+}
+
+const fullInlineYaml = (node: YamlNode): string => previewValue(node, '', Number.POSITIVE_INFINITY);

@@ -1,0 +1,93 @@
+import { parseScalar, toInlineYaml } from '../forms/clean-value.ts';
+import { holdsSecret, secretProperties } from '../rules/secret-detection.ts';
+import type { MapNode, YamlNode } from '../source/node.ts';
+import { schemaDefinitions } from './cluster-yaml.ts';
+import { resolveSchemaRef, type SchemaNode, schemaTypes } from './keys.ts';
+
+/**
+ * Returns a value as short YAML on one line. It hides secrets, because messages end up in logs.
+ * @param most entries of a mapping or a list that are shown
+ */
+export function previewValue(node: YamlNode, key = '', most = 3): string {
+  if (key === 'password') return 'true';
+  if (holdsSecret(key, node.kind === 'scalar' ? node.source : '')) return '…';
+  if (node.kind === 'scalar') return node.source === '' ? '…' : node.source.slice(0, 60);
+  const parts =
+    node.kind === 'list'
+      ? node.items.map(item => previewValue(item, '', most))
+      : [...node.entries].map(([name, { value }]) => `${name}: ${previewValue(value, name, most)}`);
+  const some = parts.length > most ? [...parts.slice(0, most), '…'] : parts;
+  if (node.kind === 'list') return `[${some.join(', ')}]`;
+  return some.length === 0 ? '{}' : `{ ${some.join(', ')} }`;
+}
+
+/**
+ * Guesses the intended value for a hint, in cases that are too ambiguous to accept silently.
+ * @param node a value that the schema refuses
+ * @param reference the schema of that value
+ * @returns the text to write, or undefined
+ */
+export function suggestValue(node: YamlNode, reference: SchemaNode): string | undefined {
+  const schema = resolveSchemaRef(reference);
+  if (node.kind === 'map') return schemaTypes(schema).includes('array') ? listOf(node) : undefined;
+  if (node.kind === 'scalar' && schema === schemaDefinitions.fe) return guessFeRole(node.source);
+  if (node.kind === 'scalar' && /^\d+( +\d+)+$/.test(node.source)) return withSigns(node.source.split(/ +/), schema);
+  const parts = node.kind === 'list' ? node.items : [node];
+  const texts = parts.flatMap(part => (part.kind === 'scalar' && part.source !== '' ? [part.source] : []));
+  // A hint is one line.
+  if (texts.length === 0 || texts.length < parts.length || texts.join().length > 150) return undefined;
+  if (schema.type === 'object' && schema.properties === undefined) return mappingOf(texts);
+  if (node.kind !== 'list') return undefined;
+  const [only = '', ...others] = texts;
+  return others.length === 0 && schema.enum?.includes(only) ? only : joined(texts, schema);
+}
+
+/**
+ * Joins blank-separated numbers with `:` for an owner, or `,` for CPUs. Two CPUs that are not neighbours get no
+ * suggestion, because they may be the ends of a range.
+ */
+function withSigns(numbers: readonly string[], { 'x-kind': kind }: SchemaNode): string | undefined {
+  if (kind === 'owner') return numbers.length === 2 ? JSON.stringify(numbers.join(':')) : undefined;
+  const isClear = numbers.length > 2 || Number(numbers[1]) - Number(numbers[0]) === 1;
+  return kind === 'cpuset' && isClear ? JSON.stringify(numbers.join(',')) : undefined;
+}
+
+/** Returns the mapping for entries `NAME=value`, as Compose lists them. */
+function mappingOf(texts: readonly string[]): string | undefined {
+  const entries = texts.flatMap(text => {
+    const [, name, value = ''] = /^([\w.]+) *= *(.*)$/.exec(text) ?? [];
+    return name === undefined ? [] : [`${name}: ${holdsSecret(name, value) ? '…' : toInlineYaml(parseScalar(value))}`];
+  });
+  return entries.length === texts.length ? `{ ${entries.join(', ')} }` : undefined;
+}
+
+/** Returns the text for a list, where a key takes several values in one text. */
+function joined(texts: readonly string[], { 'x-kind': kind }: SchemaNode): string | undefined {
+  if (kind !== 'options' && kind !== 'cpuset' && kind !== 'servers') return undefined;
+  const text = texts.join(kind === 'options' ? ' ' : ',');
+  return secretProperties(text).length === 0 ? JSON.stringify(text) : undefined;
+}
+
+/** Finds the role of a machine's FE in words that people use for it, such as `role: be` in an inventory of Ansible. */
+export function guessFeRole(text: string): string | undefined {
+  if (/^(be|backend|cn|compute)$/i.test(text)) return 'none';
+  return /^(yes|1|fe|frontend|leader|master|voter)$/i.test(text) ? 'follower' : undefined;
+}
+
+/** Returns the list that the user meant with a single entry that lacks its dash. */
+const listOf = (node: MapNode): string | undefined =>
+  node.entries.has('address') || node.entries.has('path') ? `[${previewValue(node)}]` : undefined;
+
+/**
+ * Splits a server such as `deploy@jump.internal:2222` into the keys to write.
+ * @param hostKey name of the key that takes the host
+ * @returns undefined if the text does not name a server
+ */
+export function suggestServerKeys(text: string, hostKey: string): string | undefined {
+  const [, user, plain, bracketed, port] =
+    /^(?:ssh:\/\/)?(?:([\w.-]+)@)?(?:([\w.-]+)|\[([\da-f:.]+)\])(?::(\d{1,5}))?\/?$/i.exec(text) ?? [];
+  const host = plain ?? bracketed;
+  if (host === undefined) return undefined;
+  const keys = [`${hostKey}: ${host}`, ...(port ? [`port: ${port}`] : []), ...(user ? [`user: ${user}`] : [])];
+  return keys.join(', ');
+}

@@ -1,0 +1,197 @@
+import { parseDocument } from 'yaml';
+import { describeCharacter, ZERO_WIDTH_CHARACTERS } from './character-name.ts';
+import { embeddedFileSpans, envValueSpans, findNonAsciiCharacters, type NonAsciiCharacter } from './file-characters.ts';
+import { applyEdits, overlayEdits, relocateEdit, type Span, type TextEdit } from './span.ts';
+import { yamlTokens } from './tokens.ts';
+
+/** cluster.yaml after look-alike characters have been replaced. */
+export interface NormalizedSource {
+  readonly text: string;
+  /** The replacements, with offsets into the original file. */
+  readonly characters: readonly TextEdit[];
+  /** Maps a span of `text` back to the original file. */
+  readonly placed: (at: Span) => Span;
+}
+
+/**
+ * Repairs text that only looks like YAML: blanks and quotes from a web page, colons from an input method, dashes from a
+ * word processor, `=` in a pasted conf file, and commas inside a value between braces.
+ * Characters without a clear meaning are left alone. So are comments, embedded files and the values of container
+ * variables.
+ */
+export function normalizeSource(written: string): NormalizedSource {
+  // Byte order marks end up in the middle when files are joined, and editors do not show them.
+  const marks = [...written.matchAll(/\ufeff/g)].map(({ index }) => ({ from: index, to: index + 1, text: '' }));
+  let meant = applyCharacterEdits(written, marks);
+  // Three passes, because comments and embedded files can be recognised only after the text before them is repaired.
+  for (const read of [readBlank, readSign, readLetter]) {
+    const found = findNonAsciiCharacters(meant.text).flatMap((one): TextEdit[] => {
+      const text = read(one, meant.text);
+      const { start } = meant.placed(one.at);
+      return text === undefined ? [] : [{ from: start, to: start + one.character.length, text }];
+    });
+    if (found.length > 0) meant = applyCharacterEdits(written, [...meant.characters, ...found]);
+  }
+  const pasted = pastedConfEdits(meant.text).map(one => relocateEdit(one, meant.placed));
+  // These edits replace some characters anyway, such as a no-break space beside `=`.
+  if (pasted.length > 0) meant = applyCharacterEdits(written, overlayEdits(meant.characters, pasted));
+  const quotes = quoteFlowValues(meant.text).map(one => relocateEdit(one, meant.placed));
+  if (quotes.length > 0) meant = applyCharacterEdits(written, overlayEdits(meant.characters, quotes));
+  return meant.characters.length === 0 ? meant : sparingUserTexts(written, meant);
+}
+
+/**
+ * Drops the edits that would change an embedded file (except its indentation) or replace a character in a container
+ * variable. This runs last, because only the normalized text shows where these values begin.
+ */
+function sparingUserTexts(written: string, { text, characters, placed }: NormalizedSource): NormalizedSource {
+  const files = embeddedFileSpans(text).map(placed);
+  const isInFile = ({ from }: TextEdit): boolean => files.some(({ start, end }) => start <= from && from < end);
+  const isIndent = ({ from, to }: TextEdit): boolean => lineBefore(written, { start: from, end: to }).trim() === '';
+  const variables = envValueSpans(text).map(placed);
+  const changesVariable = ({ from, to, text: put }: TextEdit): boolean =>
+    to > from && put !== '' && variables.some(({ start, end }) => start <= from && to <= end);
+  const wanted = characters.filter(one =>
+    isInFile(one) ? isIndent(one) && one.text.trim() === '' : !changesVariable(one),
+  );
+  return wanted.length === characters.length ? { text, characters, placed } : applyCharacterEdits(written, wanted);
+}
+
+function applyCharacterEdits(written: string, found: readonly TextEdit[]): NormalizedSource {
+  if (found.length === 0) return { text: written, characters: found, placed: at => at };
+  const characters = found.toSorted((a, b) => a.from - b.from);
+  const origins = originsOf(written, characters);
+  const placed = ({ start, end }: Span): Span => ({ start: origins[start] ?? start, end: origins[end] ?? end });
+  return { text: applyEdits(written, characters), characters, placed };
+}
+
+/** Returns for each offset of the edited text, and for its end, the offset in the text as it was written. */
+function originsOf(written: string, edits: readonly TextEdit[]): number[] {
+  const origins: number[] = [];
+  let at = 0;
+  for (const { from, to, text } of edits) {
+    while (at < from) origins.push(at++);
+    for (let added = 0; added < text.length; added += 1) origins.push(from);
+    at = to;
+  }
+  while (at <= written.length) origins.push(at++);
+  return origins;
+}
+
+type CharacterReader = (found: NonAsciiCharacter, text: string) => string | undefined;
+
+const readBlank: CharacterReader = ({ character, at }, text) => {
+  if (character.replace(ZERO_WIDTH_CHARACTERS, '') === '') return '';
+  if (!/\p{Zs}/u.test(character)) return undefined;
+  // A full-width blank is as wide as two others, with which it has to align.
+  return character === '\u3000' && lineBefore(text, at).trim() === '' ? '  ' : ' ';
+};
+
+/** No key or indentation is longer. The limit matters because one line may list all machines. */
+const MAX_LINE_PREFIX = 130;
+
+/** Returns the text from the start of the line to the span. A long text is cut at the front and begins with `…`. */
+function lineBefore(text: string, { start }: Span): string {
+  const before = text.slice(Math.max(start - MAX_LINE_PREFIX, 0), start);
+  const lineEnd = before.lastIndexOf('\n');
+  return lineEnd < 0 && start > MAX_LINE_PREFIX ? `…${before}` : before.slice(lineEnd + 1);
+}
+
+/**
+ * Reads a full-width colon after a key, and a full-width `#` before a comment. Input methods type no blank after the
+ * colon, so one is added.
+ */
+const readSign: CharacterReader = ({ character, at }, text) => {
+  const before = lineBefore(text, at);
+  if (character === '＃') return /(^|\s)$/.test(before) ? '#' : undefined;
+  const isKey = /(^[\s\p{Pd}•‣◦▪●∙]*|[{,，｛]\s*)["'“”]?[\w./-]+["'“”]?\s*$/u.test(before);
+  const isPort = /\d$/.test(before) && /\d/.test(text.charAt(at.end));
+  return character === '：' && isKey && !isPort ? withBlank(':', text, at) : undefined;
+};
+
+const withBlank = (sign: string, text: string, { end }: Span): string =>
+  /^\s/.test(text.charAt(end)) || end === text.length ? sign : `${sign} `;
+
+const readLetter: CharacterReader = ({ character, at, isQuoted }, text) => {
+  const { meant } = describeCharacter(character);
+  // A quote within quotes would end them.
+  if (meant === '' || (isQuoted && /["'\\]/.test(meant))) return undefined;
+  const isDash = meant === '-' && lineBefore(text, at).trim() === '' && /[^\p{Pd}−]/u.test(text.charAt(at.end));
+  return isDash ? withBlank(meant, text, at) : meant;
+};
+
+/** A key that takes the lines of a conf or env file, with no value on its line except an optional `|` or `>`. */
+const CONF_BLOCK_HEAD = /^( *(?:- +)*)(?:(?:fe|be)_(?:conf|env)|properties):(?: +&\S+)?( +[|>][+-]?)?(?= +#|\s*$)/;
+
+/** Matches `key = value`. The key may be quoted, as properties are in SQL. */
+const CONF_ASSIGNMENT = /^( *(?:export +)?(?:[A-Za-z_][\w.]*|"[\w.]+"))([ \t]*=[ \t]*)(.*?)(?:[ \t]+#.*|\s*)$/;
+
+/**
+ * Returns the edits that turn a conf file pasted below `fe_conf:` into YAML: a colon for each `=`, and quotes where a
+ * value needs them. Comments, order and line numbers stay, so messages point to the right line.
+ */
+function pastedConfEdits(text: string): TextEdit[] {
+  const edits: TextEdit[] = [];
+  let block: { readonly key: number; lines?: number; isPasted?: boolean } | null = null;
+  let next = 0;
+  for (const line of text.split('\n')) {
+    const start = next;
+    next += line.length + 1;
+    const column = line.search(/\S/);
+    if (column < 0 || line.charAt(column) === '#') continue;
+    if (block !== null && column > block.key) {
+      block.lines ??= column;
+      if (column === block.lines) block.isPasted = confLineEdits(line, start).length > 0;
+      if (block.isPasted !== true) continue;
+      // A conf file does not mind indentation, but YAML would add such a line to the value above it.
+      if (column > block.lines) edits.push({ from: start + block.lines, to: start + column, text: '' });
+      edits.push(...confLineEdits(line, start));
+      continue;
+    }
+    const [head, before = '', sign] = CONF_BLOCK_HEAD.exec(line) ?? [];
+    block = head === undefined ? null : { key: before.length };
+    if (head !== undefined && sign !== undefined)
+      edits.push({ from: start + head.length - sign.length, to: start + head.length, text: '' });
+  }
+  return edits;
+}
+
+function confLineEdits(line: string, start: number): TextEdit[] {
+  // No conf line is longer, and the pattern takes long for a megabyte of blanks.
+  const [, key, sign = '', value = ''] = line.length > 4096 ? [] : (CONF_ASSIGNMENT.exec(line) ?? []);
+  if (key === undefined) return [];
+  const from = start + key.length + sign.length;
+  const colon = { from: start + key.length, to: from, text: value === '' ? ':' : ': ' };
+  const { 0: word = '', index: begin = 0 } = /export +/.exec(key) ?? {};
+  const signs = [
+    ...(word === '' ? [] : [{ from: start + begin, to: start + begin + word.length, text: '' }]),
+    colon,
+    ...(/^".*",$/.test(value) ? [{ from: from + value.length - 1, to: from + value.length, text: '' }] : []),
+  ];
+  if (value === '' || /^["'#]/.test(value) || needsNoQuotes(value)) return signs;
+  // Only insert quotes: the compiler prints the text that it replaces, and the value may be a secret.
+  const quotes = [0, ...[...value.matchAll(/'/g)].map(({ index }) => index), value.length];
+  return [...signs, ...quotes.map(at => ({ from: from + at, to: from + at, text: "'" }))];
+}
+
+/** Whether YAML reads the unquoted value as a string, number or boolean. The compiler keeps the text of all three. */
+function needsNoQuotes(value: string): boolean {
+  if (/^(~|null)$/i.test(value) || /^[[{&*!|>]/.test(value)) return false;
+  return parseDocument(`key: ${value}`).errors.length === 0;
+}
+
+/** Values that YAML would cut short between braces: `0,1`, `0-7,16-23`, `${S3_KEY}` and `${{ secrets.S3_KEY }}`. */
+const SPLIT_IN_FLOW_STYLE =
+  /(?<=: +)(?:\d+(?:-\d+)?(?:, *\d+(?:-\d+)?)+|\$\{\{ *[\w.]+ *\}\}|\$\{\w+\}[\w./-]*)(?= *(?:[,}]|\r?\n| #))/g;
+
+/** Returns edits that quote such values, so that they mean the same between braces as on a line of their own. */
+function quoteFlowValues(text: string): TextEdit[] {
+  const values = new Map([...text.matchAll(SPLIT_IN_FLOW_STYLE)].map(({ 0: value, index }) => [index, value]));
+  // Most files have none at all.
+  if (values.size === 0) return [];
+  return [...yamlTokens(text)].flatMap(({ token, offset, inScalar }) => {
+    const value = values.get(offset);
+    if (value === undefined || !inScalar || token.length >= value.length) return [];
+    return [{ from: offset, to: offset + value.length, text: `"${value}"` }];
+  });
+}

@@ -1,0 +1,63 @@
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { askNewPassword, askStarRocksPassword, type PasswordCheck } from '#deploy/cli/ask-password.ts';
+import { Project } from '../../e2e/project.ts';
+import { atTerminal } from './terminal.ts';
+
+const terminal = atTerminal({ secret: /: $/ });
+let project: Project;
+
+beforeEach(() => {
+  project = new Project('');
+  project.compile(
+    'cluster: analytics\nstarrocks: { version: 4.1.8, password: true }\nmaster_host: 192.0.2.1\nhosts: [192.0.2.1, 192.0.2.2, 192.0.2.3]\n',
+  );
+  vi.stubEnv('STARROCKS_PASSWORD', undefined);
+  vi.stubEnv('STARROCKS_PASSWORD_NEW', undefined);
+});
+afterEach(() => project.remove());
+
+const options = () => ({ generated: project.generated, knownHosts: 'none' });
+const cluster =
+  (right: string | null): PasswordCheck =>
+  async password =>
+    right === null ? 'new' : password === right ? 'right' : 'wrong';
+const QUESTION = 'StarRocks password of root on analytics: \n';
+
+describe('a StarRocks password that the environment lacks', () => {
+  it('is asked for once, tried against the cluster, and asked for again after a slip', async () => {
+    terminal.answers = ['a slip', 'a secret'];
+    for (const mode of ['status', 'deploy'] as const)
+      expect(await askStarRocksPassword(mode, options(), cluster('a secret'))).toBe('a secret');
+    expect(terminal.said).toBe(`${QUESTION}StarRocks does not take this password.\n${QUESTION}`);
+  });
+
+  it('is typed twice before a deploy gives it to a cluster that has none', async () => {
+    terminal.answers = ['a slip', 'a secret', 'a secret', 'a secret'];
+    expect(await askStarRocksPassword('deploy', options(), cluster(null))).toBe('a secret');
+    expect(terminal.said).toContain('These are two different passwords.\n');
+    expect(terminal.answers).toEqual([]);
+  });
+
+  it('is not asked for in a script, nor where it is set or the person gives none', async () => {
+    terminal.answers = ['', ''];
+    expect(await askStarRocksPassword('status', options(), cluster('x'))).toBeNull();
+    expect(terminal.said).toBe(QUESTION);
+    vi.stubEnv('STARROCKS_PASSWORD', 'x');
+    expect(await askStarRocksPassword('status', options(), cluster('x'))).toBeNull();
+    vi.stubEnv('STARROCKS_PASSWORD', undefined);
+    vi.stubEnv('CI', 'true');
+    expect(await askStarRocksPassword('status', options(), cluster('x'))).toBeNull();
+    expect(terminal.said).toBe(QUESTION);
+  });
+
+  it('is not asked for where a change of it finds none', async () => {
+    expect(await askStarRocksPassword('password', options(), async () => 'right')).toBeNull();
+    expect(terminal.said).toBe('');
+  });
+});
+
+it('a new password is typed twice', async () => {
+  terminal.answers = ['one', 'two', 'three', 'three'];
+  expect(await askNewPassword(project.generated, undefined)).toBe('three');
+  expect(terminal.said).toContain('New StarRocks password of root on analytics: ');
+});

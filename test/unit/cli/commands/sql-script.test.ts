@@ -1,0 +1,56 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { parseSqlScript } from '#deploy/cli/commands/sql.ts';
+
+const sent = (script: Uint8Array | string): string[] => parseSqlScript(script).map(({ sql }) => sql);
+
+describe('a script is sent as it is written', () => {
+  const insert = "INSERT INTO cities VALUES ('北京\r\ufffd')";
+  it.each([
+    ['UTF-8', Buffer.from(insert)],
+    ['UTF-8 with a byte order mark', Buffer.from(`\ufeff${insert};`)],
+    ['the UTF-16 of PowerShell', Buffer.from(`\ufeff${insert};\r\n`, 'utf16le')],
+    ['UTF-16 in the other order', Buffer.from(`\ufeff${insert}`, 'utf16le').swap16()],
+  ])('in %s', (_encoding, bytes) => {
+    expect(sent(bytes)).toEqual([insert]);
+  });
+
+  it.each([
+    ['SELECT 1;\n/* end of the script */\n', ['SELECT 1']],
+    ["# don't run this twice\nSELECT 1;\nSELECT 2 # or 3;\n, 4", ['SELECT 1', 'SELECT 2 \n, 4']],
+    ['-- old Macs\rSELECT 1;\rSELECT 2', ['-- old Macs\rSELECT 1', 'SELECT 2']],
+    ["AS\n$$\n  y = 2; # it's\n$$;SELECT 1", ["AS\n$$\n  y = 2; # it's\n$$", 'SELECT 1']],
+    ['SELECT a$$b; SELECT $$a$$b$$; SELECT c$$', ['SELECT a$$b', 'SELECT $$a$$b$$', 'SELECT c$$']],
+  ])('%j', (script, statements) => {
+    expect(sent(script)).toEqual(statements);
+  });
+
+  it('whatever its texts, names, bodies and comments hold', () => {
+    const inner = fc.string({ unit: fc.constantFrom(...';\'"`#-/*$\\G \n北') });
+    const part = fc.oneof(
+      inner.map(text => `'${text.replace(/['\\]/g, '\\$&')}'`),
+      inner.map(text => `"${text.replace(/["\\]/g, '$&$&')}"`),
+      inner.map(text => `\`${text.replaceAll('`', '``')}\``),
+      inner.map(text => `$$ ${text.replaceAll('$', '$ ')}$$`),
+      inner.map(text => `/*${text.replaceAll('*', '* ')}*/`),
+      inner.map(text => `--${text.replaceAll('\n', '')}\n`),
+    );
+    const statement = fc.array(part).map(parts => ['SELECT', ...parts, '1'].join(' '));
+    fc.assert(
+      fc.property(fc.array(statement), all => {
+        expect(sent(Buffer.from(all.join(';\n')))).toEqual(all);
+      }),
+    );
+  });
+});
+
+it.each([
+  [Buffer.from("SELECT 1;\nSELECT '\xb1\xb1\xbe\xa9';", 'latin1'), 'Line 2 of the script is not UTF-8.'],
+  [Buffer.from("\ufeffSELECT '\ud800';", 'utf16le'), 'Line 1 of the script is not UTF-16LE.'],
+  ["SELECT '\ufffd'", 'The statement on the command line is not UTF-8.'],
+  ["SELECT 1;\nSELECT 'a',\n'b;\nSELECT 2;", "The ' in line 3 is never closed."],
+  ['SELECT 1;\n/* SELECT 2;', 'The /* in line 2 is never closed.'],
+  ['SELECT 1; AS $$\nx;', 'The $$ in line 1 is never closed.'],
+])('nothing is sent of a script that cannot be read whole (%#)', (script, message) => {
+  expect(() => sent(script)).toThrow(`${message} Nothing was sent.`);
+});

@@ -1,0 +1,21 @@
+import { expect, it } from 'vitest';
+import { LineSplitter } from '#deploy/cli/output.ts';
+
+async function linesOf(...chunks: (string | Buffer)[]): Promise<string[]> {
+  const lines: string[] = [];
+  const stream = new LineSplitter(line => void lines.push(line));
+  for (const chunk of chunks) stream.write(chunk);
+  await new Promise<void>(done => stream.end(done));
+  return lines;
+}
+
+it('hands over whole lines, however they arrive, and the last one without its end', async () => {
+  const umlaut = Buffer.from('ü');
+  expect(await linesOf('a\nb', 'c\n\n', umlaut.subarray(0, 1), umlaut.subarray(1))).toEqual(['a', 'bc', '', 'ü']);
+  expect(await linesOf('a\n')).toEqual(['a']);
+});
+
+it('does not hold a line without an end', async () => {
+  const lines = await linesOf('x'.repeat(100_000), '\n');
+  expect(lines.map(({ length }) => length)).toEqual([64_000, 36_000]);
+});

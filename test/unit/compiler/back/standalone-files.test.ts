@@ -1,0 +1,167 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import type { Cluster } from '#compiler/model/cluster.ts';
+import { seriesSelector } from '#compiler/monitoring/promql.ts';
+import { MONITORING_PATHS, standaloneMonitoringFiles } from '#compiler/monitoring/standalone-files.ts';
+import { be, cluster, fe, host, randomCluster } from './sample.ts';
+
+interface Rule {
+  readonly alert?: string;
+  readonly expr: string;
+  readonly for?: string;
+  readonly labels?: Readonly<Record<string, string>>;
+  readonly annotations?: Readonly<Record<string, string>>;
+}
+
+interface Panel {
+  readonly id: number;
+  readonly title: string;
+  readonly gridPos: { readonly x: number; readonly y: number; readonly w: number; readonly h: number };
+  readonly targets: readonly { readonly expr: string; readonly refId: string }[];
+}
+
+interface Stat {
+  readonly type: string;
+  readonly fieldConfig: {
+    readonly defaults: {
+      readonly mappings: readonly {
+        readonly options: { readonly match?: string; readonly result?: { readonly color: string } };
+      }[];
+    };
+  };
+}
+
+type File = keyof typeof MONITORING_PATHS;
+const textOf = (file: File, of: Cluster = cluster()): string =>
+  standaloneMonitoringFiles(of).get(MONITORING_PATHS[file]) ?? '';
+const rulesOf = (of?: Cluster): Rule[] => parse(textOf('alerts', of)).groups[0].rules;
+const alertsOf = (of?: Cluster): Rule[] => rulesOf(of).filter(({ alert }) => alert !== undefined);
+const panelsOf = (file: 'overview' | 'nodes'): Panel[] => JSON.parse(textOf(file)).panels;
+
+const thirty = cluster({
+  hosts: Array.from({ length: 30 }, (_, index) => host(`10.0.0.${index + 1}`, index < 3 ? {} : { fe: null })),
+  master_host: '10.0.0.1',
+});
+
+describe('monitoring/targets.yml', () => {
+  it('names every FE and BE with its port for metrics, and says what it is', () => {
+    const mixed = cluster({
+      hosts: [
+        host('192.168.1.10', { be: [], labels: { location: 'rack:r1' } }),
+        host('192.168.1.11', { fe: fe({ role: 'observer' }), be: [be(0), be(1)], maintenance: true }),
+      ],
+    });
+    const common = { cluster: 'analytics', host: '192.168.1.11', maintenance: 'true' };
+    expect(parse(textOf('targets', mixed))).toEqual([
+      {
+        targets: ['192.168.1.10:8030'],
+        labels: {
+          cluster: 'analytics',
+          host: '192.168.1.10',
+          service: 'starrocks-fe',
+          role: 'follower',
+          location: 'rack:r1',
+        },
+      },
+      { targets: ['192.168.1.11:8030'], labels: { ...common, service: 'starrocks-fe', role: 'observer' } },
+      {
+        targets: ['192.168.1.11:8040'],
+        labels: { ...common, service: 'starrocks-be', role: 'be', backend: '192.168.1.11:9050' },
+      },
+      {
+        targets: ['192.168.1.11:8041'],
+        labels: { ...common, service: 'starrocks-be-1', role: 'be', backend: '192.168.1.11:9051' },
+      },
+    ]);
+  });
+
+  it('is the only one of the files that grows with the cluster, by two lines for a node', () => {
+    for (const file of ['config', 'alerts', 'overview', 'nodes'] as const)
+      expect(textOf(file, thirty)).toBe(textOf(file));
+    expect(textOf('targets', thirty).trimEnd().split('\n')).toHaveLength(2 + 2 * 33);
+  });
+
+  it('has text where cluster.yaml has text, whatever a reader of YAML might take it for', () => {
+    fc.assert(
+      fc.property(randomCluster, fc.constantFrom('no', 'null', 'e1', 'true'), (of, name) => {
+        const labels = parse(textOf('targets', { ...of, name }), { version: '1.1' })?.flatMap(
+          (target: { labels: object }) => Object.values(target.labels),
+        );
+        expect((labels ?? []).filter((value: unknown) => typeof value !== 'string')).toEqual([]);
+      }),
+      { numRuns: 30 },
+    );
+  });
+});
+
+describe('text in PromQL', () => {
+  it('ends no string, and is no variable of Grafana', () => {
+    expect(seriesSelector('up', { host: 'a"} or vector(1) #\\\n$x' })).toBe(
+      'up{host="a\\"} or vector(1) #\\\\\\n\\x24x"}',
+    );
+  });
+
+  it('keeps the rules in one piece', () => {
+    const name = 'a: "b"}\n  - alert: c';
+    expect(alertsOf(cluster({ name }))).toHaveLength(alertsOf().length);
+  });
+});
+
+describe('monitoring/alerts.yml', () => {
+  it('says of each alert how urgent it is, what happened, and what to do', () => {
+    expect(alertsOf().length).toBeGreaterThan(8);
+    for (const { alert, labels, annotations, for: held } of alertsOf()) {
+      expect([alert, labels?.['severity']]).toEqual([alert, expect.stringMatching(/^(critical|warning)$/)]);
+      expect([alert, held]).toEqual([alert, expect.stringMatching(/^\d+m$/)]);
+      expect(annotations?.['summary']).toMatch(/^[A-Z{].*\{\{.*\.$/);
+      expect(annotations?.['description']).toMatch(/^[A-Z].*\.$/);
+    }
+  });
+
+  it('asks only about its own cluster', () => {
+    for (const { expr } of rulesOf()) {
+      const selectors = [...expr.matchAll(/\{([^}]*)\}/g)].map(([, labels]) => labels);
+      expect(selectors.length).toBeGreaterThan(0);
+      expect(selectors.filter(labels => !labels?.startsWith('cluster="analytics"'))).toEqual([]);
+    }
+  });
+});
+
+describe.each(['overview', 'nodes'] as const)('monitoring/%s.json', file => {
+  it('fills the width of the page, and no panel lies on another', () => {
+    const fields = panelsOf(file).flatMap(({ gridPos: { x, y, w, h } }) =>
+      Array.from({ length: w * h }, (_, index) => `${x + (index % w)} ${y + Math.floor(index / w)}`),
+    );
+    expect(new Set(fields).size).toBe(fields.length);
+    expect(fields.length % 24).toBe(0);
+    expect(Math.max(...fields.map(field => Number(field.split(' ')[0])))).toBe(23);
+  });
+
+  it('numbers its panels, and gives each a title and a query', () => {
+    const panels = panelsOf(file);
+    expect(panels.map(({ id }) => id)).toEqual(panels.map((_, index) => index + 1));
+    expect(panels.filter(({ title, targets }) => title === '' || targets.length === 0)).toEqual([]);
+  });
+
+  it('has a name that Grafana takes, for a cluster of any name', () => {
+    const { uid, links } = JSON.parse(textOf(file, cluster({ name: 'a'.repeat(40) })));
+    expect(uid).toMatch(/^[a-z0-9-]{1,40}$/);
+    expect(uid).not.toBe(JSON.parse(textOf(file)).uid);
+    const other = JSON.parse(textOf(file === 'nodes' ? 'overview' : 'nodes', cluster({ name: 'a'.repeat(40) })));
+    expect(links[0].url).toBe(`/d/${other.uid}`);
+  });
+});
+
+it('no panel of the overview is green, as if all were well, when it has no value', () => {
+  const stats: Stat[] = JSON.parse(textOf('overview')).panels.filter(({ type }: Stat) => type === 'stat');
+  const colors = stats.map(
+    ({ fieldConfig }) =>
+      fieldConfig.defaults.mappings.find(({ options }) => options.match === 'null+nan')?.options.result?.color,
+  );
+  expect(colors).toEqual(['orange', 'orange', 'orange', 'orange', 'orange', 'gray']);
+});
+
+it('the first panel of the first dashboard asks whether the cluster is well', () => {
+  expect(panelsOf('overview')[0]).toMatchObject({ title: 'Is it well?', gridPos: { x: 0, y: 0 } });
+});

@@ -1,0 +1,132 @@
+import { describe, expect, it } from 'vitest';
+import { exitMayBeTransient, firstLogError, logExcerpt } from '#deploy/diagnose/logs.ts';
+import { BEGINNING, FEW_FILES, STOPPED } from './failed-starts.ts';
+import { HEALTHY_STARTS, healthyStart } from './healthy-starts.ts';
+
+const AGAIN = healthyStart('an FE that starts again as follower', '4.1');
+const UP = '2026-12-01 08:00:20.000Z INFO (main|1) [StarRocksFEServer.start():190] FE started successfully';
+
+const error = (text: string): string =>
+  `2026-12-01 08:00:05.210Z ERROR (main|1) [GlobalStateMgr.loadImage():1591] ${text}`;
+const frames = (count: number): string[] =>
+  Array.from(
+    { length: count },
+    (_, at) => `\tat com.starrocks.server.GlobalStateMgr.step${at}(GlobalStateMgr.java:${at})`,
+  );
+
+/** Ends at each start for the same reason. */
+const unreadable = [
+  AGAIN,
+  error('load meta block 12 failed'),
+  'java.io.IOException: unexpected end',
+  ...frames(40),
+  'Caused by: java.io.EOFException: null',
+  ...frames(40),
+  error('StarRocksFE start failed'),
+].join('\n');
+
+describe('the excerpt of a log', () => {
+  it('is the errors of the start that failed, with the heads of their traces, while the next start has begun', () => {
+    const lines = logExcerpt(`${unreadable}\n${unreadable}\n${AGAIN}`);
+    expect(lines.slice(1, 8)).toEqual([
+      error('load meta block 12 failed'),
+      'java.io.IOException: unexpected end',
+      frames(2)[0],
+      frames(2)[1],
+      'Caused by: java.io.EOFException: null',
+      frames(2)[0],
+      frames(2)[1],
+    ]);
+    expect(lines.at(-1)).toBe(error('StarRocksFE start failed'));
+  });
+
+  it('has no line of the log4j configuration, which comes first at every start', () => {
+    expect(logExcerpt(AGAIN).join('\n')).not.toMatch(/<|RollingFile/);
+    expect(logExcerpt(AGAIN)).not.toEqual([]);
+  });
+
+  it('is what the process wrote, in words that mean nothing here, while the next start has begun', () => {
+    const start = '2026-12-01T08:00:00Z be-entrypoint: starting with the storage of cluster 1';
+    expect(logExcerpt([start, 'out of luck', start].join('\n'))).toEqual([start, 'out of luck']);
+  });
+
+  it('is bounded, whatever the log holds', () => {
+    const many = Array.from({ length: 5000 }, (_, at) =>
+      error(`${'x'.repeat(at % 3000)} ${String.fromCharCode(97 + (at % 26))}`),
+    );
+    const lines = logExcerpt(many.join('\n'));
+    expect(lines).toHaveLength(30);
+    expect(Math.max(...lines.map(line => line.length))).toBeLessThan(450);
+  });
+
+  it('says once what the log repeats', () => {
+    const repeated = Array.from({ length: 100 }, (_, at) => error(`try ${at} failed`));
+    expect(logExcerpt([error('the reason'), ...repeated].join('\n'))[0]).toBe(error('the reason'));
+    expect(logExcerpt([error('the reason'), ...repeated].join('\n'))).toHaveLength(7);
+  });
+
+  it('leaves out the troubles from before the node was last up', () => {
+    const lines = logExcerpt(`${unreadable}\n${AGAIN}\n${UP}\n${error('out of disk')}`);
+    expect(lines).toEqual([error('out of disk')]);
+  });
+
+  it('is the end of a log without an error', () => {
+    const waits = Array.from(
+      { length: 50 },
+      (_, at) => `2026-12-01T08:00:${at}Z fe-entrypoint: waiting for an FE, ${at} s`,
+    );
+    expect(logExcerpt(waits.join('\n'))).toEqual(waits.slice(-30));
+    expect(logExcerpt('')).toEqual([]);
+  });
+
+  it.each([
+    ['a shell', 'mkdir: cannot create directory: Permission denied'],
+    ['the JVM', "Unrecognized VM option 'UseConcMarkSweepGC'"],
+    ['a BE about its conf', 'Invalid value of config item be_port: many'],
+    ['a BE', 'F20261201 08:00:03.881520 14035 storage_engine.cpp:73] fail to open StorageEngine'],
+    ['a signal', '*** SIGSEGV (@0x7ba3f0) received by PID 20921; stack trace: ***'],
+    [
+      'an entrypoint',
+      '2026-12-01T08:00:00Z be-entrypoint: /run/starrocks-be.env: this line is not KEY=value: BE_PORT 9060',
+    ],
+  ])('knows the complaint of %s', (_, line) => {
+    const log = `${AGAIN}\n${line}\n${AGAIN}`;
+    expect(firstLogError(log)).toBe(line);
+    expect(logExcerpt(log)).toContain(line);
+  });
+});
+
+it.each(HEALTHY_STARTS.filter(which => !which.includes('joins')))('a healthy start has no first error: %s', which => {
+  expect(firstLogError(healthyStart(which, '4.1'))).toBeNull();
+});
+
+it('a normal stop of a BE has no first error, and neither have the complaints of its start script', () => {
+  expect(firstLogError(`${STOPPED}\n${BEGINNING}`)).toBeNull();
+});
+
+it('the stack trace of a BE does not push its errors aside', () => {
+  expect(firstLogError(FEW_FILES)).toContain('File descriptor number is less than 60000');
+  expect(logExcerpt(FEW_FILES).filter(line => line.includes('@'))).toHaveLength(2);
+});
+
+describe('an end', () => {
+  const failed = (reason: string) => `${AGAIN}\n${error('StarRocksFE start failed')}\n${reason}`;
+
+  it.each([
+    error('transfer FE type from LEADER to UNKNOWN. exit'),
+    failed('Caused by: com.sleepycat.je.rep.UnknownMasterException: (JE 18.3.16) Could not determine master'),
+    failed('com.sleepycat.je.rep.RollbackException: (JE 18.3.16) node must be restarted'),
+    '2026-12-01T08:05:00Z fe-entrypoint: no FE of the cluster answered within 300 s: 10.0.0.1:8030 is not ready.',
+    '2026-12-01T08:05:00Z be-entrypoint: no FE registered this BE within 300 s: no FE was asked yet.',
+  ])('that may pass by itself is a normal one: %s', log => {
+    expect(exitMayBeTransient(log)).toBe(true);
+  });
+
+  it('for another reason is not, though the log is full of warnings that pass', () => {
+    expect(
+      exitMayBeTransient(`${healthyStart('an FE that joins', '4.1')}\n${error('load meta block 12 failed')}`),
+    ).toBe(false);
+    expect(exitMayBeTransient(healthyStart('an FE that joins', '4.1'))).toBe(false);
+    expect(exitMayBeTransient('')).toBe(false);
+  });
+});

@@ -1,0 +1,250 @@
+import { describe, expect, it } from 'vitest';
+import type { ConnectResult } from '#deploy/conditions/condition.ts';
+import { evaluatePreflight, preflightQuestions } from '#deploy/diagnose/machine-checks.ts';
+import type { ProbeAnswer } from '#deploy/machine/probe.ts';
+import { makePlan, type Wave } from '#deploy/plan/plan.ts';
+import { known, unknown, type World } from '#deploy/world/world.ts';
+import { good, wellMachine } from '../conditions/examined.ts';
+import { cluster, deployed, emptyWorld, everything, holding, MOVING, stopped } from '../plan/worlds.ts';
+
+const desired = cluster([{}, {}, { fe: null }]);
+const compiled = { cluster: desired, files: new Map() };
+const world: World = {
+  ...emptyWorld(desired),
+  hosts: Object.fromEntries(desired.hosts.map(host => [host.address, known(wellMachine())])),
+};
+
+const answer = (facts: Record<string, string> = {}, reach: Record<string, ConnectResult> = {}): ProbeAnswer => ({
+  containers: {},
+  logs: [],
+  machine: { ...good, ...facts },
+  reach,
+});
+
+const answers = (changed: Record<string, ProbeAnswer> = {}) =>
+  new Map(desired.hosts.map(({ address }) => [address, changed[address] ?? answer()]));
+
+const waves = (
+  ...steps: (readonly ['add' | 'restart' | 'reboot' | 'start' | 'label', string])[]
+): Pick<Wave, 'steps'>[] => [
+  {
+    steps: steps.map(([action, host]) => ({
+      action,
+      host,
+      service: 'starrocks-be',
+      reason: '',
+      operations: [],
+      gates: [],
+      outage: null,
+    })),
+  },
+];
+const all = waves(...desired.hosts.map(({ address }) => ['add', address] as const));
+
+const asked = (from: World = world, what = all) =>
+  [...preflightQuestions(desired, from, what)].flatMap(([address, all]) =>
+    all.flatMap(one => (one.kind === 'tcp' ? [`${address} ${one.address}:${one.port}`] : [])),
+  );
+
+describe('the gate of a deploy', () => {
+  it('lets machines pass on which nothing is missing', () => {
+    expect(evaluatePreflight(compiled, world, answers())).toEqual({ problems: [], warnings: [] });
+  });
+
+  it('asks each machine for the ways that it lives on', () => {
+    const from = (address: string): string[] =>
+      asked().flatMap(way => (way.startsWith(`${address} `) ? [way.slice(address.length + 1)] : []));
+    expect(from('10.0.0.1').toSorted()).toEqual([
+      '10.0.0.2:8030',
+      '10.0.0.2:8060',
+      '10.0.0.2:9010',
+      '10.0.0.2:9020',
+      '10.0.0.2:9030',
+      '10.0.0.2:9050',
+      '10.0.0.2:9060',
+      '10.0.0.3:8060',
+      '10.0.0.3:9050',
+      '10.0.0.3:9060',
+    ]);
+    // It has a BE and no FE.
+    expect(from('10.0.0.3').toSorted()).toEqual([
+      '10.0.0.1:8060',
+      '10.0.0.1:9020',
+      '10.0.0.1:9030',
+      '10.0.0.2:8060',
+      '10.0.0.2:9020',
+      '10.0.0.2:9030',
+    ]);
+  });
+
+  it('does not ask for a way to a machine that was not reached', () => {
+    const away = { ...world, hosts: { ...world.hosts, '10.0.0.2': unknown('it is off') } };
+    expect(asked(away).filter(way => way.includes('10.0.0.2'))).toEqual([]);
+  });
+
+  it('stops before a BE on a processor without AVX2', () => {
+    const { problems } = evaluatePreflight(compiled, world, answers({ '10.0.0.2': answer({ avx2: 'no' }) }));
+    expect(problems).toEqual([expect.objectContaining({ code: 'E_NO_AVX2', host: '10.0.0.2', step: 'plan' })]);
+  });
+
+  it.each(['timeout', 'unreachable'] as const)('stops where a way between machines ends in %s', reach => {
+    const { problems } = evaluatePreflight(
+      compiled,
+      world,
+      answers({ '10.0.0.2': answer({}, { '10.0.0.1:9010': reach }) }),
+    );
+    expect(problems).toEqual([
+      expect.objectContaining({
+        code: 'E_BLOCKED',
+        host: '10.0.0.2',
+        message: expect.stringMatching(/^10\.0\.0\.2 cannot reach 10\.0\.0\.1:9010 \(edit_log_port\)\. /),
+      }),
+    ]);
+  });
+
+  it.each(['open', 'refused', 'unknown'] as const)('passes where a way is %s', reach => {
+    const { problems } = evaluatePreflight(
+      compiled,
+      world,
+      answers({ '10.0.0.2': answer({}, { '10.0.0.1:9010': reach }) }),
+    );
+    expect(problems).toEqual([]);
+  });
+
+  it('warns of what costs time or data later, with the command', () => {
+    const slow = answer({ reverse_lookup: 'hangs', swap_kib: '100', huge_pages: '[always] never', somaxconn: '1' });
+    const { problems, warnings } = evaluatePreflight(compiled, world, answers({ '10.0.0.1': slow }));
+    expect(problems).toEqual([]);
+    expect(warnings).toEqual([
+      expect.stringMatching(/^10\.0\.0\.1 has 1 MiB of swap\. .*: `sudo swapoff -a/),
+      expect.stringMatching(/^Transparent huge pages are set to always on 10\.0\.0\.1\./),
+      expect.stringMatching(/^A look-up of the name of 10\.0\.0\.1 there does not answer/),
+    ]);
+  });
+
+  it('does not warn of a limit that cluster.yaml has lowered already', () => {
+    const limited = answers({ '10.0.0.1': answer({ docker_nofile: '20000', docker_caps: '00000000a80425fb' }) });
+    const lowered = new Map([['10.0.0.1', new Map([['.env', Buffer.from('NOFILE=20000\n')]])]]);
+    expect(evaluatePreflight(compiled, world, limited).warnings).toEqual([expect.stringContaining('20000 open files')]);
+    expect(evaluatePreflight({ cluster: desired, files: lowered }, world, limited).warnings).toEqual([]);
+  });
+
+  it('neither stops nor warns for what was not answered', () => {
+    expect(evaluatePreflight(compiled, world, new Map())).toEqual({ problems: [], warnings: [] });
+  });
+
+  const watched = cluster([{}, { be: 2 }, { fe: null, be: 0, tools: '' }]);
+
+  it('asks a machine that only watches the cluster whether it reaches every FE and BE', () => {
+    expect(preflightQuestions(watched, world, all).get('10.0.0.3')).toEqual([
+      { kind: 'tcp', address: '10.0.0.1', port: 8030 },
+      { kind: 'tcp', address: '10.0.0.2', port: 8030 },
+      { kind: 'tcp', address: '10.0.0.1', port: 8040 },
+      { kind: 'tcp', address: '10.0.0.2', port: 8040 },
+      { kind: 'tcp', address: '10.0.0.2', port: 8041 },
+    ]);
+    expect([...preflightQuestions(watched, world, waves(['restart', '10.0.0.1'])).keys()]).toEqual(['10.0.0.1']);
+  });
+
+  it('warns, and does not stop, where Prometheus cannot reach a node', () => {
+    const blind = answer(
+      {},
+      { '10.0.0.1:8040': 'timeout', '10.0.0.2:8030': 'unreachable', '10.0.0.2:8041': 'refused' },
+    );
+    expect(
+      evaluatePreflight({ cluster: watched, files: new Map() }, world, answers({ '10.0.0.3': blind })),
+    ).toMatchSnapshot({
+      problems: [],
+    });
+  });
+
+  it('warns where HAProxy cannot reach an FE', () => {
+    const behind = cluster([{}, { fe: null, be: 0, proxy: '' }]);
+    const blind = answer({}, { '10.0.0.1:9030': 'timeout', '10.0.0.1:8030': 'open' });
+    expect(
+      preflightQuestions(behind, world, all)
+        .get('10.0.0.2')
+        ?.map(one => 'port' in one && one.port),
+    ).toEqual([9030, 8030]);
+    expect(
+      evaluatePreflight({ cluster: behind, files: new Map() }, world, answers({ '10.0.0.2': blind })).warnings,
+    ).toMatchSnapshot();
+  });
+
+  describe('the address of clients', () => {
+    const front = { fe: null, be: 0, proxy: '', keepalived: '' };
+    const behind = cluster([{}, front, front]);
+    const refusals = (reach: Record<string, ConnectResult>, from: World = world) =>
+      evaluatePreflight(
+        { cluster: behind, files: new Map() },
+        from,
+        answers({ '10.0.0.2': answer({}, reach) }),
+      ).problems.map(({ code, message }) => `${code} ${message}`);
+    const tried = (from: World) =>
+      preflightQuestions(behind, from, all)
+        .get('10.0.0.2')
+        ?.flatMap(one => (one.kind === 'tcp' && one.address === MOVING ? one.port : []));
+
+    it('is refused if a machine answers there, even with a closed port', () => {
+      const taken =
+        'E_ADDRESS_TAKEN 10.0.0.2 gets an answer from 10.0.0.100, so a machine has that address. keepalived would take it away from that machine.';
+      expect(tried(world)).toEqual([3306, 22]);
+      expect(refusals({ [`${MOVING}:3306`]: 'refused' })).toEqual([taken]);
+      expect(refusals({ [`${MOVING}:3306`]: 'timeout', [`${MOVING}:22`]: 'open' })).toEqual([taken]);
+      expect(refusals({ [`${MOVING}:3306`]: 'timeout', [`${MOVING}:22`]: 'unreachable' })).toEqual([]);
+    });
+
+    it('may answer once a keepalived of the cluster has started with it', () => {
+      expect(tried(holding(world, '10.0.0.3'))).toEqual([]);
+      expect(refusals({ [`${MOVING}:3306`]: 'open' }, holding(world, '10.0.0.3'))).toEqual([]);
+    });
+  });
+
+  it('leaves a machine in maintenance alone', () => {
+    const resting = cluster([{}, { maintenance: true }, { fe: null }]);
+    expect([...preflightQuestions(resting, world, all).keys()]).toEqual(['10.0.0.1', '10.0.0.3']);
+  });
+
+  it('asks a machine where something is restarted what would keep it from coming back, and no other', () => {
+    const kinds = [
+      ...preflightQuestions(desired, deployed(desired), waves(['restart', '10.0.0.2'], ['label', '10.0.0.1'])),
+    ];
+    expect(kinds.map(([address, questions]) => [address, questions[0]])).toEqual([
+      ['10.0.0.2', expect.objectContaining({ kind: 'machine', before: 'start' })],
+    ]);
+    const ways = asked(deployed(desired), waves(['restart', '10.0.0.2']));
+    expect(new Set(ways.map(way => way.split(' ')[0]))).toEqual(new Set(['10.0.0.2']));
+  });
+
+  it('warns before a reboot where Docker would stay down, and the nodes with it', () => {
+    const reboot = waves(['reboot', '10.0.0.2']);
+    expect(preflightQuestions(desired, deployed(desired), reboot).get('10.0.0.2')?.[0]).toMatchObject({
+      before: 'reboot',
+    });
+    const disabled = answers({ '10.0.0.2': answer({ docker_restarts_at_boot: 'disabled' }) });
+    expect(evaluatePreflight(compiled, deployed(desired), disabled).warnings).toEqual([
+      expect.stringMatching(/^Docker on 10\.0\.0\.2 does not start at boot .*`sudo systemctl enable docker`\.$/),
+    ]);
+  });
+
+  it('asks nothing when nothing is to be done, or what is down is to be started', () => {
+    const there = deployed(desired);
+    expect(preflightQuestions(desired, there, makePlan(desired, there, everything).waves).size).toBe(0);
+    const down = stopped(there, '10.0.0.2', 'starrocks-be');
+    const plan = makePlan(desired, down, everything);
+    expect(plan.waves.flatMap(wave => wave.steps.map(step => step.action))).toEqual(['start']);
+    expect(preflightQuestions(desired, down, plan.waves).size).toBe(0);
+  });
+
+  it('judges by the little that it asked before a restart', () => {
+    const machine = { missing_tools: '', reverse_lookup: 'hangs', inodes_free: '17' };
+    const brief = { ...answer(), machine };
+    const told = evaluatePreflight(compiled, world, new Map([['10.0.0.1', brief]]));
+    expect(told.problems).toEqual([]);
+    expect(told.warnings).toEqual([expect.stringContaining('17 more files'), expect.stringContaining('A look-up')]);
+    const without = { ...brief, machine: { ...brief.machine, missing_tools: 'flock ' } };
+    expect(evaluatePreflight(compiled, world, new Map([['10.0.0.1', without]])).problems.map(one => one.code)).toEqual([
+      'E_TOOLS',
+    ]);
+  });
+});

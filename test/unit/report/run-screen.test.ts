@@ -1,0 +1,143 @@
+import { describe, expect, it } from 'vitest';
+import type { Problem } from '#deploy/error.ts';
+import { mergeNotes, mergeSentences, problemNote } from '#deploy/report/note.ts';
+import { confirmationQuestion, runScreen } from '#deploy/report/run-screen.ts';
+import { textWidth } from '#deploy/report/terminal-text.ts';
+import { days } from './days.ts';
+import { hostile, report } from './sample.ts';
+
+const reports = { 3: days(3), 30: days(30) };
+const shown = (name: string, machines: 3 | 30 = 3): string => {
+  const found = reports[machines][name];
+  if (found === undefined) throw new Error(`no ${name}`);
+  return runScreen(found, 'never');
+};
+
+describe.each([3, 30] as const)('with %i machines', machines => {
+  it.each(Object.keys(reports[machines]))('%s fits on a screen of 80 × 24, with its question', name => {
+    const lines = shown(name, machines).trimEnd().split('\n');
+    expect(lines.length).toBeLessThanOrEqual(21);
+    expect(Math.max(...lines.map(textWidth))).toBeLessThanOrEqual(80);
+  });
+});
+
+it('a change is named as the person made it, before anything else', () => {
+  expect(shown('one key changed')).toBe(`analytics: restarts 3 FEs (qe_max_connection 4096 → 4097). Takes about 100 s.
+
+  1. restart 2 FEs, one at a time: 10.0.0.12–13
+  2. restart starrocks-fe on 10.0.0.11
+
+! The leader restarts: writes and DDL pause for some seconds while another FE is
+  elected.
+! If one more FE fails, there is no leader until one is back.
+! After its restart, an FE may know only the last 1,000 load labels of a
+  database: a load that is sent again later can be stored twice.
+
+--details shows every step, machine and row.
+`);
+});
+
+it('a status tells what runs, what would stop, and what is not deployed', () => {
+  expect(
+    shown('status with pending changes', 30),
+  ).toBe(`analytics: all 3 FEs and 30 BEs run. 3 changes are not deployed: npm run plan
+
+MACHINE       FE        BE  RELEASE  DISK  IF IT FAILS
+10.0.0.11     leader    1   4.1.8    41 %  2 to 3 s without a leader
+10.0.0.12–13  follower  1   4.1.8    41 %  nothing stops
+10.0.0.14–40            1   4.1.8    41 %  nothing stops
+
+! A deploy restarts 3 FEs (qe_max_connection 4096 → 4097).
+
+--details shows every step, machine and row.
+`);
+});
+
+it('the cause of dead nodes is told once, with the machine', () => {
+  const text = shown('Docker stopped on one machine');
+  expect(text).toMatch(/^analytics: 2 of 3 FEs and 2 of 3 BEs run, none on 10\.0\.0\.13\.\n/);
+  expect(text.match(/^✗ .*/gm)).toEqual([expect.stringMatching(/^✗ Docker cannot be used on 10\.0\.0\.13: /)]);
+  expect(text).not.toContain('diagnose');
+});
+
+it('without a majority, machines that are not reached are counted, and their state is unknown', () => {
+  expect(shown('no majority')).toMatch(
+    /^analytics: no FE leads\. 1 of 3 FEs and 1 of 3 BEs answer, none on 10\.0\.0\.12–13\.\n/,
+  );
+  for (const host of ['12', '13'])
+    expect(shown('no majority')).toMatch(new RegExp(`^10\\.0\\.0\\.${host} +unknown +unknown`, 'm'));
+  expect(shown('no majority')).toMatch(/^10\.0\.0\.11 +follower +1 .+no FE leads even now$/m);
+  expect(shown('no majority').match(/^✗ .*/gm)).toHaveLength(2);
+  expect(shown('no majority')).not.toMatch(/^10\.0\.0\.1[23] +follower/m);
+});
+
+it('a question names its danger', () => {
+  const asked = Object.fromEntries(Object.entries(reports[3]).map(([name, one]) => [name, confirmationQuestion(one)]));
+  expect(asked).toMatchObject({
+    'one key changed': 'Do this?',
+    'an upgrade': '4.1.8 cannot read the metadata afterwards. Upgrade with no way back?',
+    stop: 'This switches the WHOLE cluster analytics off: no query and no load until `npm run repair -- start`. Go on?',
+  });
+});
+
+it('a change that is in no commit is named before the question', () => {
+  const uncommitted = { ...reports[3]['one key changed'], uncommitted: true };
+  expect(runScreen(report(uncommitted), 'never')).toContain(
+    '! This change is in no commit: the next deploy from main takes it back.\n',
+  );
+});
+
+it('a failure shows the lines of the log that explain it, however many there are', () => {
+  const problem = { code: 'E_FE_NOT_READY', host: '10.0.0.12', step: 'restart starrocks-fe' } as const;
+  const text = runScreen(
+    report({
+      outcome: 'failed',
+      problems: [
+        { ...problem, message: 'It was not ready.', hint: 'Correct it.', detail: Array(90).fill(`${'x'.repeat(200)}`) },
+      ],
+    }),
+    'never',
+  );
+  expect(text).toMatch(/✗ 10\.0\.0\.12: It was not ready\. E_FE_NOT_READY\n {2}\| x{76}\n {4}x{76}\n {4}x{48}\n/);
+  expect(text).toContain('  | … 88 more lines\n  Correct it.\n');
+});
+
+it.each(['\u001b[2Jgone', 'a\rb', `${'long '.repeat(900)}`])('%j can neither act on the terminal nor fill it', text => {
+  const lines = runScreen(hostile(text), 'never').split('\n');
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what must be gone
+  expect(lines.join('')).not.toMatch(/[\u0000-\u001f\u007f-\u009f]/);
+  expect(lines.length).toBeLessThanOrEqual(24);
+});
+
+it('a danger of several machines is told once', () => {
+  const texts = ['10.0.0.11', '10.0.0.12', '10.0.0.1'].map(host => `Docker on ${host} may give 1024 open files.`);
+  expect(mergeSentences([...texts, 'Nobody saw it.'], new Set(['10.0.0.1', '10.0.0.11', '10.0.0.12']))).toEqual([
+    'Docker on 10.0.0.11 may give 1024 open files. The same on 10.0.0.12, 10.0.0.1.',
+    'Nobody saw it.',
+  ]);
+});
+
+describe('a machine whose address is the beginning of another one', () => {
+  const silent = (host: string, other: string): Problem => ({
+    code: 'E_NOT_READY',
+    host,
+    step: null,
+    message: `The helper ${other} does not answer.`,
+    hint: '',
+  });
+
+  it('is named with its problem, also where that speaks of the other one', () => {
+    const failed = report({ outcome: 'refused', problems: [silent('10.0.0.1', '10.0.0.12')] });
+    const text = runScreen(failed, 'never').replace(/\s+/g, ' ');
+    expect(text).toContain('nothing was changed: 10.0.0.1: The helper 10.0.0.12 does not answer.');
+    expect(text).toContain('✗ 10.0.0.1: The helper 10.0.0.12 does not answer.');
+  });
+
+  it('shares its problem only with machines that have the same', () => {
+    const all = [silent('10.0.0.1', '10.0.0.12'), silent('10.0.0.2', '10.0.0.22'), silent('10.0.0.3', '10.0.0.12')];
+    expect(mergeNotes(all.map(problemNote)).map(({ places }) => places)).toEqual([
+      ['10.0.0.1', '10.0.0.3'],
+      ['10.0.0.2'],
+    ]);
+  });
+});

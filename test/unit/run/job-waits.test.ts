@@ -1,0 +1,78 @@
+import { readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { makePlan } from '#deploy/plan/plan.ts';
+import { JobWaits } from '#deploy/run/job-waits.ts';
+import { countJobsInMetrics } from '#deploy/starrocks/running-jobs.ts';
+import { buildView } from '#deploy/world/cluster-view.ts';
+import { cluster, deployed, everything, meets } from '../plan/worlds.ts';
+
+const none = new Map<string, number>();
+const [before, after] = [cluster([{}, {}, {}]), cluster([{ fe_conf: 'x' }, { fe_conf: 'x', be_conf: 'x' }, {}])];
+const { waves } = makePlan(after, meets(after, deployed(before)), everything);
+const [, backends, follower, leader] = waves;
+
+/** Asks before this wave, twice, while the answers are those; the last one stays. */
+async function waits(
+  wave: (typeof waves)[number] | undefined,
+  answers: readonly (typeof none)[],
+  limitMs = 60_000,
+  mayInterrupt = true,
+) {
+  if (wave === undefined) throw new Error('no such wave');
+  const told: (string | null)[] = [];
+  let asked = 0;
+  const jobs = new JobWaits({
+    limitMs,
+    mayInterrupt,
+    pollMs: 5,
+    signal: new AbortController().signal,
+    ask: async () => answers[Math.min(asked++, answers.length - 1)] ?? none,
+    onProgress: ({ doing }) => void told.push(doing),
+  });
+  const memory = { started: {}, unhealthy_before: null };
+  const v = buildView({ desired: after, world: wave.meets, request: everything, memory });
+  const waited = [await jobs.before(wave.steps, v), await jobs.before(wave.steps, v)];
+  return { waited, asked, told, notes: jobs.notes };
+}
+
+it('waits until no job runs, before a BE or the leader restarts, and asks for nothing before a follower does', async () => {
+  const answers = [new Map([['load', 2]]), new Map([['load', 1]]), none];
+  const doing = (jobs: string) => `waiting until these have finished: ${jobs}`;
+  for (const wave of [backends, leader]) {
+    const told = [doing('2 loads'), doing('1 load')];
+    expect(await waits(wave, answers)).toEqual({ waited: [true, false], asked: 4, told, notes: [] });
+  }
+  expect(await waits(follower, answers)).toEqual({ waited: [false, false], asked: 0, told: [], notes: [] });
+});
+
+it('goes on after the limit of the run, and names what still runs', async () => {
+  const { waited, notes } = await waits(backends, [new Map([['schema change', 1]])], 20);
+  expect([waited, notes]).toEqual([
+    [true, false],
+    [expect.stringContaining('while these still ran: 1 schema change.')],
+  ]);
+});
+
+it('stops there if cluster.yaml forbids to interrupt jobs', async () => {
+  const { waited, notes } = await waits(backends, [new Map([['schema change', 1]])], 20, false);
+  expect(waited).toMatchObject([true, { code: 'E_JOBS_RUNNING', message: expect.stringContaining('1 schema change') }]);
+  expect(notes).toEqual([]);
+});
+
+it('counts the jobs in the metrics of a real leader, with and without the label is_leader', () => {
+  const metrics = readFileSync('test/stand-in/transcripts/4.1/metrics-fe-leader.txt', 'utf8');
+  expect(countJobsInMetrics(metrics)).toEqual(none);
+  const busy = metrics
+    .replace('type="SCHEMA_CHANGE", state="running"} 0', 'type="SCHEMA_CHANGE", state="running"} 3')
+    .replace('type="BROKER", state="LOADING"} 0', 'type="BROKER", state="LOADING"} 2')
+    .replace('type="SPARK", state="ETL"} 0', 'type="SPARK", state="ETL"} 1')
+    .replace('type="INSERT", state="LOADING"} 0', 'type="INSERT", state="LOADING"} 9')
+    // It also counts backups that failed long ago.
+    .replace('unfinished_backup_job 0', 'unfinished_backup_job 1');
+  const counted = new Map([
+    ['load', 3],
+    ['schema change', 3],
+  ]);
+  expect(countJobsInMetrics(busy)).toEqual(counted);
+  expect(countJobsInMetrics(busy.replaceAll('is_leader="true", ', ''))).toEqual(counted);
+});

@@ -1,0 +1,64 @@
+import { expect, it } from 'vitest';
+import type { ClusterMachines } from '#deploy/run/fleet.ts';
+import type { RunOptions } from '#deploy/run/run-state.ts';
+import { type SimulatedClients, startSimulatedClients, stopSimulatedClients } from '#deploy/run/simulate-clients.ts';
+import type { WrittenRows } from '#deploy/verify/interruption.ts';
+import type { Operation } from '#deploy/world/operation.ts';
+import type { Step } from '#deploy/world/step.ts';
+import { cluster, deployed } from '../plan/worlds.ts';
+import { fakeFe } from '../starrocks/fake-fe.ts';
+
+const none = { count: 0, longest_seconds: 0, leader: null };
+const measured = { probes: 10, failed: {}, reads: none, writes: none };
+
+/** What a run learns from clients that have found this. */
+const ended = (rows?: WrittenRows) =>
+  stopSimulatedClients(
+    { signal: new AbortController().signal },
+    { probes: { end: () => measured }, ...(rows && { rows: { finish: async () => rows, failure: 'No alive nodes' } }) },
+    false,
+  );
+
+it('a lost row is a problem of the run, which says where the others are', async () => {
+  const { problems, interruption } = await ended({ written: 312, lost: 2 });
+  expect(problems).toMatchObject([{ code: 'E_ROWS_LOST', message: expect.stringMatching(/^2 of 312 rows are gone /) }]);
+  expect(problems?.[0]?.hint).toContain('starrocks_ha_write_check.acknowledged');
+  expect(interruption).toEqual({ ...measured, rows: { written: 312, lost: 2 } });
+});
+
+it('rows that are there, or that nobody can read, are none', async () => {
+  for (const rows of [undefined, { written: 312, lost: 0 }, { written: 312, lost: null }])
+    expect((await ended(rows)).problems ?? []).toEqual([]);
+});
+
+it('says why rows could be neither written nor read', async () => {
+  const notes = [await ended({ written: 0, lost: 0 }), await ended({ written: 3, lost: null })].map(one => one.notes);
+  expect(notes).toMatchSnapshot();
+});
+
+it('writes the first row before the first node stops, because a BE that is down may prevent the table', async () => {
+  const fe = await fakeFe(sql => (sql.startsWith('SELECT COUNT') ? [{ found: sql.split(' ').at(-1) ?? '' }] : 'ok'));
+  const desired = cluster([{}, {}, {}]);
+  const options = {
+    desired: { cluster: desired },
+    request: { intent: 'converge' },
+    password: null,
+    checkWrites: true,
+    signal: new AbortController().signal,
+  } as unknown as RunOptions;
+  const frontends = [{ address: '10.0.0.1', clock_skew_ms: 0, forward: () => fe.connect() }];
+  const clients: SimulatedClients = {};
+  const machines = { live: { frontends: () => frontends, proxies: () => [] } } as unknown as ClusterMachines;
+  const { before } = startSimulatedClients(options, machines, clients, deployed(desired));
+  const step = (operation: Operation) => [{ operations: [operation] }] as unknown as Step[];
+  const restart: Operation = { kind: 'restart', host: '10.0.0.2', service: 'starrocks-be', expects: '' };
+
+  expect([await before(step({ kind: 'pull', host: '10.0.0.1', image: '' })), fe.statements]).toEqual([false, []]);
+  expect([await before(step(restart)), fe.statements.at(-1)]).toEqual([true, expect.stringContaining('VALUES (1)')]);
+  // Nothing was waited for, so nothing needs another look.
+  expect(await before(step(restart))).toBe(false);
+  // The run ends before it stops a node, and leaves no table.
+  await stopSimulatedClients(options, clients, false);
+  expect(fe.statements.at(-1)).toMatch(/^DROP DATABASE/);
+  await fe.close();
+});
